@@ -15,6 +15,7 @@ from netsim.network.build import build_model
 from netsim.network.demand import compute_demand
 from netsim.network.limits import check_limits
 from netsim.network.model.entities import Model, cached_per_swarm
+from netsim.scenario.call_graph import get_call_graph
 from netsim.scenario.load_factor import scale_scenario_load
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.variants import cached_for_any_load, strip_run
@@ -61,6 +62,22 @@ def test_function_runs_once_for_each_value_of_what_it_reads(
 
     assert [calculate(each) for each in variants * 2] == expected * 2
     assert len(results) == calculations
+
+
+def test_variants_with_other_workloads_share_what_reads_none() -> None:
+    @cached_for_any_load
+    def list_callees(scenario: Scenario) -> list[object]:
+        return list(get_call_graph(scenario).calls)
+
+    @cached_for_any_load
+    def list_senders(scenario: Scenario) -> list[str]:
+        return [edge.path[1] for edge in get_call_graph(scenario).list_edges_to("web")]
+
+    scenario = loads(TEXT)
+    renamed = scenario.with_workloads({"others": scenario.load["users"]})
+
+    assert list_callees(scenario) is list_callees(renamed)
+    assert (list_senders(scenario), list_senders(renamed)) == (["users"], ["others"])
 
 
 def test_copy_of_an_edited_scenario_shares_nothing() -> None:

@@ -20,7 +20,7 @@ from netsim.core.watchdog import start_watchdog
 #: Arguments for `gc.set_threshold` in processes that netsim owns: the command and its workers. A
 #: large run allocates about a million long-lived objects, and with the default thresholds the
 #: garbage collector scans them again and again.
-GC_THRESHOLDS = (100_000, 20, 10)
+GC_THRESHOLDS = (1_000_000, 20, 10)
 #: `ProcessPoolExecutor` refuses more on Windows.
 MAX_WINDOWS_WORKERS = 60
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property
-from typing import Generic, NamedTuple, TypeVar, cast
+from typing import Generic, NamedTuple, TypeVar
 
 from netsim.core.grouping import group_by_key
 from netsim.scenario.calls import (
@@ -28,7 +28,7 @@ from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.work import LOCALHOST, CallSpec
 from netsim.scenario.target_names import find_endpoint_publishing_port, resolve_target_to_endpoint
-from netsim.scenario.variants import cached_per_scenario
+from netsim.scenario.variants import cached_for_any_load, cached_per_scenario
 
 _SpecT_co = TypeVar("_SpecT_co", bound=ClientSpec, covariant=True)
 _NodeT = TypeVar("_NodeT", bound=Hashable)
@@ -96,15 +96,11 @@ class CallGraph:
         handlers: The routes of each endpoint.
         calls_by_caller: The calls of each endpoint, in the order of `iter_calls`.
         calls: All calls.
-        workloads: The edge of each workload, including those with sessions.
-        edges: The calls, followed by the workloads.
-        edge_by_path: The edges by their key path.
     """
 
     def __init__(self, scenario: Scenario) -> None:
-        self.handlers: Mapping[str, tuple[RouteHandler, ...]] = {
-            name: list_route_handlers(spec) for name, spec in scenario.endpoints.items()
-        }
+        self._scenario = scenario
+        self.handlers, self.calls_by_caller = _resolve_endpoints(scenario)
         self._workers = {
             name: max(1, spec.replicas) * spec.work.workers
             for name, spec in scenario.services.items()
@@ -114,19 +110,37 @@ class CallGraph:
             for name, handlers in self.handlers.items()
             for index, handler in enumerate(handlers)
         }
-        self.calls_by_caller: Mapping[str, tuple[Call, ...]] = {
-            name: tuple(_resolve_calls(scenario, name)) for name in self.handlers
-        }
         self.calls = tuple(call for calls in self.calls_by_caller.values() for call in calls)
-        self.workloads: Mapping[str, Edge[WorkloadSpec]] = {
+        self._calls_by_callee = group_by_key((name, x) for x in self.calls for name in x.callees)
+
+    # The workloads are read on demand, so that what needs only the calls holds for any of them.
+    @cached_property
+    def workloads(self) -> Mapping[str, Edge[WorkloadSpec]]:
+        """The edge of each workload, including those with sessions."""
+        scenario = self._scenario
+        return {
             name: Edge(("load", name), load.from_, load, _resolve(scenario, load.from_, load))
             for name, load in scenario.workloads.items()
         }
-        self.edges: tuple[AnyEdge, ...] = (*self.calls, *self.workloads.values())
-        self.edge_by_path: Mapping[PathTuple, AnyEdge] = {edge.path: edge for edge in self.edges}
+
+    @cached_property
+    def edges(self) -> tuple[AnyEdge, ...]:
+        """The calls, followed by the workloads."""
+        return (*self.calls, *self.workloads.values())
+
+    @cached_property
+    def edge_by_path(self) -> Mapping[PathTuple, AnyEdge]:
+        """The edges by their key path."""
+        return {edge.path: edge for edge in self.edges}
+
+    @cached_property
+    def _workloads_by_callee(self) -> Mapping[str, list[Edge[WorkloadSpec]]]:
+        return group_by_key((name, x) for x in self.workloads.values() for name in x.callees)
+
+    @cached_property
+    def _callee_by_address(self) -> Mapping[tuple[object, ...], str]:
         edges: tuple[AnyEdge, ...] = (*self.workloads.values(), *self.calls)
-        self._edges_by_callee = group_by_key((name, x) for x in edges for name in x.callees)
-        self._callee_by_address = {
+        return {
             (edge.source if target.name == LOCALHOST else "", target.name, target.port): name
             for edge in edges
             for name, target, _ in edge.members
@@ -134,11 +148,11 @@ class CallGraph:
 
     def list_edges_to(self, callee: str) -> list[AnyEdge]:
         """Return the workloads, and then the calls, that have an endpoint among their members."""
-        return self._edges_by_callee.get(callee, [])
+        return [*self._workloads_by_callee.get(callee, ()), *self.list_calls_to(callee)]
 
     def list_calls_to(self, callee: str) -> list[Call]:
         """Return the calls that have an endpoint among their members."""
-        return [cast(Call, edge) for edge in self.list_edges_to(callee) if edge.path[0] != "load"]
+        return list(self._calls_by_callee.get(callee, ()))
 
     def list_handlers(self, name: str, route: str | None) -> list[tuple[RouteHandlerKey, float]]:
         """Return the routes that serve a request to an endpoint, each with its probability.
@@ -184,23 +198,33 @@ class CallGraph:
     @cached_property
     def pools(self) -> Mapping[AnyEdge, tuple[Call, ...]]:
         """For each call, all calls that use its connection pool. The first one owns the pool."""
-        ports = group_by_key(
-            ((call.source, target.name), target.port)
-            for call in self.calls
-            for _, target, _ in call.members
-            if target.port
-        )
+        return _group_calls_by_pool(self._scenario, self.calls)
 
-        def identify(call: Call) -> object:
-            named = set(ports.get((call.source, call.members[0].target.name), ()))
-            return (
-                (call.source, identify_pool(call.spec, named))
-                if call.spec.connection.pool
-                else call
-            )
 
-        groups = group_by_key((identify(call), call) for call in self.calls)
-        return {call: pool for pool in map(tuple, groups.values()) for call in pool}
+@cached_for_any_load
+def _resolve_endpoints(
+    scenario: Scenario,
+) -> tuple[Mapping[str, tuple[RouteHandler, ...]], Mapping[str, tuple[Call, ...]]]:
+    """Return the routes and the calls of each endpoint."""
+    handlers = {name: list_route_handlers(spec) for name, spec in scenario.endpoints.items()}
+    return handlers, {name: tuple(_resolve_calls(scenario, name)) for name in handlers}
+
+
+@cached_for_any_load
+def _group_calls_by_pool(_: Scenario, calls: tuple[Call, ...]) -> dict[AnyEdge, tuple[Call, ...]]:
+    ports = group_by_key(
+        ((call.source, member.target.name), member.target.port)
+        for call in calls
+        for member in call.members
+        if member.target.port
+    )
+
+    def identify(call: Call) -> object:
+        named = set(ports.get((call.source, call.members[0].target.name), ()))
+        return (call.source, identify_pool(call.spec, named)) if call.spec.connection.pool else call
+
+    groups = group_by_key((identify(call), call) for call in calls)
+    return {call: pool for pool in map(tuple, groups.values()) for call in pool}
 
 
 @cached_per_scenario

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Set
 from dataclasses import replace
 
 from netsim.scenario.call_graph import find_reachable, get_call_graph
 from netsim.scenario.schema.load import ArrivalRate
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import CallSpec
+from netsim.scenario.variants import cached_for_any_load
 
 
 def keep_lasting_load(scenario: Scenario, before_ps: int, closed_rps: dict[str, float]) -> Scenario:
@@ -74,7 +75,8 @@ def list_least_loaded_groups(scenario: Scenario) -> list[set[str]]:
     ]
 
 
-def list_awaited_endpoints(scenario: Scenario, workload: str) -> set[str]:
+@cached_for_any_load
+def list_awaited_endpoints(scenario: Scenario, workload: str) -> Set[str]:
     """Return the sender of a workload, and the endpoints that its requests can wait for."""
     graph = get_call_graph(scenario)
 

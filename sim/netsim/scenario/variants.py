@@ -1,10 +1,11 @@
 """Lets the variants of a scenario share what is calculated from the keys that they have in common.
 
 An answer simulates dozens of copies of a scenario, most of which differ only in their load, length
-or events. Each copy has two *reductions*, in which those keys are missing:
+or events. Each copy has three *reductions*, in which those keys are missing:
 
 1. `strip_run` leaves out the length, the events and the thresholds.
 2. `strip_load` also leaves out how much each workload sends.
+3. `strip_workloads` also leaves out which workloads there are.
 
 Copies with equal reductions get the same object, and results are kept with that. A function gets
 the smallest reduction that it can work with: reading a missing key raises `MissingKey`, and it is
@@ -43,25 +44,43 @@ _reductions = WeakValueDictionary[Hashable, Scenario]()
 
 def strip_run(scenario: Scenario) -> Scenario:
     """Return the reduction that is the same for any length, events and thresholds."""
-    return _reduce(scenario, ())
+    return _reduce(scenario, _copy_without_run)
 
 
 def strip_load(scenario: Scenario) -> Scenario:
     """Return the reduction that is also the same for any rates."""
-    return _reduce(strip_run(scenario), RATE_KEYS)
+    return _reduce(strip_run(scenario), _copy_without_rates)
 
 
-def _reduce(scenario: Scenario, rate_keys: Collection[str]) -> Scenario:
+def strip_workloads(scenario: Scenario) -> Scenario:
+    """Return the reduction that is also the same for any workloads."""
+    return _reduce(strip_run(scenario), _copy_without_workloads)
+
+
+def _reduce(scenario: Scenario, create: Callable[[Scenario], Scenario]) -> Scenario:
     known = scenario.reductions
-    if rate_keys not in known:
-        copy = _copy_without(scenario, (*RUN_KEYS, *_PRIVATE_RUN_KEYS))
-        if rate_keys:
-            for workloads in (copy.load, copy.sessions):
-                workloads |= {k: _copy_without(spec, rate_keys) for k, spec in workloads.items()}
+    if create not in known:
+        copy = create(scenario)
         values = vars(copy) | (copy.__pydantic_private__ or {})
         shared = _reductions.setdefault(_identify(values), copy)
-        known[rate_keys] = None if shared is scenario else shared  # It would keep itself alive.
-    return known[rate_keys] or scenario
+        known[create] = None if shared is scenario else shared  # It would keep itself alive.
+    return known[create] or scenario
+
+
+def _copy_without_run(scenario: Scenario) -> Scenario:
+    return _copy_without(scenario, (*RUN_KEYS, *_PRIVATE_RUN_KEYS))
+
+
+def _copy_without_rates(scenario: Scenario) -> Scenario:
+    copy = _copy_without_run(scenario)
+    if "load" in vars(copy):
+        for workloads in (copy.load, copy.sessions):
+            workloads |= {name: _copy_without(spec, RATE_KEYS) for name, spec in workloads.items()}
+    return copy
+
+
+def _copy_without_workloads(scenario: Scenario) -> Scenario:
+    return _copy_without(scenario, ("load", "_sessions"))
 
 
 def _copy_without(spec: _SpecT, keys: Collection[str]) -> _SpecT:
@@ -136,4 +155,4 @@ def cached_for_any_load(
     compute: Callable[Concatenate[Scenario, _Args], _ValueT],
 ) -> Callable[Concatenate[Scenario, _Args], _ValueT]:
     """Like `cached_per_scenario`, but once for all loads. The result must not hold a workload."""
-    return share_results(compute, [strip_load, strip_run])
+    return share_results(compute, [strip_workloads, strip_load, strip_run])

@@ -24,6 +24,7 @@ from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import EndpointSpec
 from netsim.scenario.schema.work import CallSpec
+from netsim.scenario.variants import cached_for_any_load, strip_workloads
 
 
 @dataclass(frozen=True)
@@ -151,6 +152,15 @@ def _forwards_at_once(scenario: Scenario, name: str) -> bool:
 def _remove_avoidable_work(scenario: Scenario) -> Scenario:
     """Return the scenario without the work that may be dropped, cut short or done elsewhere."""
     has_timeouts = any(client.timeout for _, _, client in iter_clients(scenario))
+    reduced = _reduce_endpoints(scenario, has_timeouts=has_timeouts)
+    return scenario.model_copy(
+        update={"services": reduced.services, "containers": reduced.containers}
+    )
+
+
+@cached_for_any_load
+def _reduce_endpoints(scenario: Scenario, *, has_timeouts: bool) -> Scenario:
+    """Return a scenario with only the certain work of its endpoints. It may lack its load."""
 
     def reduce_call(_: PathTuple, call: CallSpec) -> CallSpec:
         may_be_cut = call.timeout or call.limits
@@ -173,4 +183,6 @@ def _remove_avoidable_work(scenario: Scenario) -> Scenario:
         work = spec.work.model_copy(update={"cpu": cpu, "io_wait": ZERO_DURATION})
         return spec.model_copy(update={"work": work, "calls": (), "routes": {}})
 
-    return transform_endpoints(scenario, reduce_endpoint)
+    reduced = transform_endpoints(scenario, reduce_endpoint)
+    strip_workloads(reduced)  # It now keeps what is calculated for these endpoints alive.
+    return reduced

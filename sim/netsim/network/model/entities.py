@@ -35,7 +35,7 @@ from netsim.scenario.schema.networks import NetworkSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import ContainerSpec, ServiceSpec
 from netsim.scenario.schema.types import MissingKey
-from netsim.scenario.variants import share_results, strip_load, strip_run
+from netsim.scenario.variants import share_results, strip_load, strip_run, strip_workloads
 
 __all__ = [
     "DEFAULT_BRIDGE_NAME",
@@ -394,7 +394,11 @@ def _strip_run(model: Model) -> Model:
 
 
 def _strip_load(model: Model) -> Model:
-    return _reduce(model, strip_load, _MissingConnects())
+    return _reduce(_strip_run(model), strip_load, _MissingConnects())
+
+
+def _strip_workloads(model: Model) -> Model:
+    return _reduce(_strip_run(model), strip_workloads, _MissingConnects())
 
 
 def _reduce(
@@ -427,7 +431,7 @@ def cached_per_swarm(
     compute: Callable[Concatenate[Model, _Args], CachedValue],
 ) -> Callable[Concatenate[Model, _Args], CachedValue]:
     """Like `cached_per_model`, but once for all loads. The result must not hold a workload."""
-    return share_results(compute, [_strip_load, _strip_run])
+    return share_results(compute, [_strip_workloads, _strip_load, _strip_run])
 
 
 def kept_by_model(create: Callable[[Model], CachedValue]) -> Callable[[Model], CachedValue]:

@@ -88,10 +88,12 @@ class Agents(SwarmComponent):
 
     def has_stopping_tasks(self) -> bool:
         """Return whether a process still runs although the managers have shut its task down."""
+        running = TaskState.RUNNING  # Reading an enum's member takes longer than the test.
         return any(
-            container.is_alive and task.desired_state > TaskState.RUNNING
+            container.is_alive
             for node in range(len(self.containers))
             for task, container in self.containers[node].items()
+            if task.desired_state > running
         )
 
     def handle_assignment(self, task: StoredTask) -> None:

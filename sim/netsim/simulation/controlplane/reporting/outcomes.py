@@ -384,7 +384,7 @@ def _is_service_missing_replicas(swarm: SwarmCluster, record: FailoverRecord, na
     if service.spec.is_global:
         reachable = swarm.raft.find_reachable_nodes()
         eligible = swarm.store.find_eligible_nodes(service)
-        return any(reachable[node] and node not in serving for node in eligible)
+        return any(reachable[node] for node in set(eligible).difference(serving))
     return len(serving) < service.replicas
 
 

@@ -7,7 +7,7 @@ an even share of the service's requests, even balancing would have been enough.
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Mapping
+from collections.abc import Callable
 from functools import cached_property
 from math import inf, sqrt
 
@@ -31,30 +31,30 @@ MIN_SHARE_OF_NODE_CPU = 0.2
 
 
 class ImbalanceFinder:
-    """Compares full tasks with the others of their service. `accounts` has one for each task."""
+    """Compares full tasks with the others of their service. `get_account` gives a task's own."""
 
     def __init__(
         self,
         topology: Topology,
         record: RunRecord,
         history: TaskHistory,
-        accounts: Mapping[str, Account],
+        get_account: Callable[[str], Account],
     ) -> None:
         self._topology = topology
         self._record = record
         self._history = history
-        self._accounts = accounts
+        self._get_account = get_account
         self._even_shares: dict[tuple[str, int, int], float] = {}
         self._work_ps: dict[str, float] = {}
 
     def explain(self, failure: NamedFailure, second: int) -> NamedFailure | None:
         """Return the failure with the balancing as its cause, or None if that is not to blame."""
         task = failure.busy_task
-        if task not in self._accounts or not failure.is_congestion:
+        if task not in self._topology.servers or not failure.is_congestion:
             return None
         if failure.cause.code == CauseCode.CPU and task not in self._main_cpu_users:
             return None
-        times_ps = self._accounts[task].times_ps
+        times_ps = self._get_account(task).times_ps
         following = bisect_right(times_ps, second * PS_PER_S)
         first = max(0, following - READINGS_AROUND_FAILURE)
         last = min(len(times_ps), following + READINGS_AROUND_FAILURE) - 1
@@ -76,7 +76,7 @@ class ImbalanceFinder:
 
     def _count_served(self, task: str, first: int, last: int) -> float:
         """Return the requests that a task served in full between two readings."""
-        account = self._accounts[task]
+        account = self._get_account(task)
         ended = float(account.completed[last] - account.completed[first])
         server = self._topology.servers[task]
         if server.work.on_disconnect == "finish":

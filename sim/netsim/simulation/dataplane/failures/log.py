@@ -151,7 +151,7 @@ class FailureLog:
         self,
         run: RunState,
         record: RunRecord,
-        collect_task_accounts: Callable[[], Mapping[str, Account]],
+        get_account: Callable[[str], Account],
         refine: Callable[[NamedFailure], Cause],
         event_times_s: Sequence[float],
         find_events: Callable[[NamedFailure, int], tuple[int, ...]],
@@ -166,7 +166,7 @@ class FailureLog:
             return []
         names = list(self._numbers)
         tallies = {(names[n], second): x for (n, second), x in sorted(self._tallies.items())}
-        roots = self._find_root_causes(tallies, record, collect_task_accounts())
+        roots = self._find_root_causes(tallies, record, get_account)
         records = []
         events = {key: find_events(roots[key], key[1]) for key in tallies}
         groups = group_by_key(((roots[key], events[key]), key) for key in tallies)
@@ -200,12 +200,12 @@ class FailureLog:
         self,
         tallies: Mapping[FailuresInSecond, _Tally],
         record: RunRecord,
-        task_accounts: Mapping[str, Account],
+        get_account: Callable[[str], Account],
     ) -> dict[FailuresInSecond, NamedFailure]:
         topology = self._names.topology
         totals = {key: tally.total for key, tally in tallies.items()}
         outages = BacklogFinder(topology.scenario, record, self.history).find_outages(totals)
-        imbalance = ImbalanceFinder(topology, record, self.history, task_accounts)
+        imbalance = ImbalanceFinder(topology, record, self.history, get_account)
         roots = {}
         for named, second in tallies:
             root = outages.get((named, second)) or imbalance.explain(named, second) or named

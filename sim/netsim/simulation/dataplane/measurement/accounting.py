@@ -127,17 +127,16 @@ class Accounting:
             )
         return accounts
 
-    def collect_task_accounts(self) -> dict[str, Account]:
-        """Return the account of each task's workers. Their totals include the warm-up."""
-        if not self._readings:
-            return {}
-        times_ps = np.array(list(self._readings))
-        stack = self._stack_readings(table=1, row_count=self._memory.run.servers.rows)
-        stack = stack.astype(np.int64)
-        rows = self._memory.builder.server_ids
-        return {task: Account(times_ps, *stack[..., row]) for task, row in rows.items()}
+    def collect_task_account(self, task: str) -> Account:
+        """Return the account of a task's workers. Its totals include the warm-up."""
+        row = self._memory.builder.server_ids[task]
+        totals = np.zeros((len(Account._fields) - 1, len(self._readings)), np.int64)
+        for index, (_, servers, _) in enumerate(self._readings.values()):
+            if row < servers.shape[1]:
+                totals[:, index] = servers[:, row]
+        return Account(np.array(list(self._readings)), *totals)
 
-    def _stack_readings(self, table: int, row_count: int, since_ps: int = 0) -> npt.NDArray[Any]:
+    def _stack_readings(self, table: int, row_count: int, since_ps: int) -> npt.NDArray[Any]:
         """Return the readings of one table, by total, time and row."""
         readings = [each[table] for at_ps, each in self._readings.items() if at_ps >= since_ps]
         dtype = np.result_type(*{reading.dtype for reading in readings})

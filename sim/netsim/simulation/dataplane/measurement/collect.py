@@ -25,7 +25,10 @@ from netsim.simulation.dataplane.handlers.application.failure_reasons import (
     record_unfinished_request,
 )
 from netsim.simulation.dataplane.handlers.meters import update_utilization_counters_to_now
-from netsim.simulation.dataplane.measurement.collect_services import collect_endpoint_records
+from netsim.simulation.dataplane.measurement.collect_services import (
+    build_endpoint_records,
+    read_tasks,
+)
 from netsim.simulation.dataplane.tables.ids import LinkId, QueueId, ResourceId, WorkloadId
 from netsim.simulation.dataplane.tables.request_stats import (
     IN_FLIGHT_SENTINEL,
@@ -40,6 +43,8 @@ HISTOGRAMS_PER_SCAN_BATCH = 32
 def collect_run_record(memory: DataPlaneMemory, *, complete: bool) -> RunRecord:
     """Collect all statistics of a run up to now. `complete` is False if it was stopped early."""
     topology = memory.topology
+    resources = collect_resource_table(memory)
+    meters = collect_resource_table(memory, meters=True)
     return RunRecord(
         seed=topology.seed,
         replication=topology.replication,
@@ -48,8 +53,8 @@ def collect_run_record(memory: DataPlaneMemory, *, complete: bool) -> RunRecord:
         simulated_ps=memory.run.now_ps + topology.scenario.warmup_ps,
         events=memory.run.handled_resource_event_count,
         slice_ps=topology.slice_ps,
-        resources=collect_resource_table(memory),
-        endpoints=collect_endpoint_records(memory, collect_resource_table(memory, meters=True)),
+        resources=resources,
+        endpoints=build_endpoint_records(memory, meters, read_tasks(memory)),
         workloads=_collect_workload_records(memory),
         mesh_bytes=_collect_mesh_bytes(memory),
         conntrack_peak=topology.flow_tables.get_conntrack_peaks(),

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from typing import NamedTuple
+
 import numpy as np
 
-from netsim.core.arrays import Float64Array
+from netsim.core.arrays import Float64Array, Int64Array
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import EndpointRecord, TaskRecord
@@ -15,47 +17,68 @@ _THROTTLING_COUNTERS = ("active_period_count", "throttled_period_count", "thrott
 _HEALTH_CHECK_COUNTERS = ("finished_count", "timeout_count", "unhealthy_count")
 
 
-def collect_endpoint_records(
-    memory: DataPlaneMemory, meters: ResourceTable
+class TaskReading(NamedTuple):
+    """The values of `TaskRecord` for each server, by its ID.
+
+    Attributes:
+        counts: A row for each server, with the fields that add up over time in their order.
+        pool_utilization: The field of that name.
+    """
+
+    counts: Int64Array
+    pool_utilization: Float64Array
+
+
+def read_tasks(memory: DataPlaneMemory) -> TaskReading:
+    """Return what the tasks have done in the measured period so far."""
+    servers = memory.view_table("servers", tables.ServerRow)
+    resources = memory.view_table("resources", tables.ResourceCounters)
+    checks = memory.view_table("health_checks", tables.HealthCheckRow)
+    quotas = memory.view_table("cpu_quotas", tables.CpuQuota)
+    checked_ids = [memory.builder.server_ids[name] for name in memory.builder.health_check_ids]
+    check_counts = np.zeros((len(_HEALTH_CHECK_COUNTERS), len(servers)), np.int64)
+    check_counts[:, checked_ids] = [checks[name] for name in _HEALTH_CHECK_COUNTERS]
+    has_quota = servers["quota_id"] != NULL_ROW_INDEX
+    quota_ids = servers["quota_id"][has_quota]
+    throttling = np.zeros((len(_THROTTLING_COUNTERS), len(servers)), np.int64)
+    throttling[:, has_quota] = [quotas[name][quota_ids] for name in _THROTTLING_COUNTERS]
+    columns = [
+        resources["wait_count"][servers["resource_counters_id"]],
+        servers["cpu_ps"],
+        servers["accepted_connection_count"],
+        servers["failed_optional_call_count"],
+        servers["total_wakeup_cpu_ps"],
+        *check_counts,
+        *throttling,
+    ]
+    utilization = _measure_max_connection_pool_utilization(memory, len(servers))
+    return TaskReading(np.array(columns, np.int64).T, utilization)
+
+
+def build_endpoint_records(
+    memory: DataPlaneMemory, meters: ResourceTable, reading: TaskReading
 ) -> dict[str, EndpointRecord]:
     """Return the latency, request counts and CPU usage of each service and container, by name.
 
     Args:
         memory: The state of the data plane.
         meters: Each service's response times, from `collect_resource_table(meters=True)`.
+        reading: The counters of the tasks.
     """
-    servers = memory.view_table("servers", tables.ServerRow)
-    quotas = memory.view_table("cpu_quotas", tables.CpuQuota)[list(_THROTTLING_COUNTERS)].tolist()
-    cpu_ps = servers["cpu_ps"].tolist()
-    quota_ids = servers["quota_id"].tolist()
-    accepted = servers["accepted_connection_count"].tolist()
-    wakeup_ps = servers["total_wakeup_cpu_ps"].tolist()
-    fallbacks = servers["failed_optional_call_count"].tolist()
-    counters = memory.view_table("resources", tables.ResourceCounters)
-    requests = counters["wait_count"][servers["resource_counters_id"]].tolist()
-    pool_utilization = _measure_max_connection_pool_utilization(memory, len(servers)).tolist()
-    checks = memory.view_table("health_checks", tables.HealthCheckRow)[list(_HEALTH_CHECK_COUNTERS)]
-    checks_by_task = dict(zip(memory.builder.health_check_ids, checks.tolist(), strict=True))
+    counts = reading.counts.tolist()
+    pool_utilization = reading.pool_utilization.tolist()
+    server_ids = memory.builder.server_ids
     records: dict[str, EndpointRecord] = {}
     for name, server in memory.topology.servers.items():
-        row = memory.builder.server_ids[name]
+        row = server_ids[name]
         endpoint = server.task.endpoint
         if endpoint not in records:
             meter = meters[server.latency_meter.name]
             records[endpoint] = EndpointRecord(meter.wait_sum_ps, meter.wait_histogram, {})
-        quota_id = quota_ids[row]
-        throttling = (0, 0, 0) if quota_id == NULL_ROW_INDEX else quotas[quota_id]
-        records[endpoint].tasks[name] = TaskRecord(
-            requests[row],
-            cpu_ps[row],
-            server.task.spec.resources.limits.cpus,
-            pool_utilization[row],
-            accepted[row],
-            fallbacks[row],
-            wakeup_ps[row],
-            *checks_by_task.get(name, (0, 0, 0)),
-            *throttling,
-        )
+        requests, cpu_ps, *others = counts[row]
+        cpu_limit = server.task.spec.resources.limits.cpus
+        task = TaskRecord(requests, cpu_ps, cpu_limit, pool_utilization[row], *others)
+        records[endpoint].tasks[name] = task
     return records
 
 

@@ -6,7 +6,6 @@ Requests count by their start, in an aggregator of their own.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import replace
 
 import numpy as np
@@ -21,7 +20,6 @@ from netsim.results.records.run_record import (
     QueueRecord,
     RunRecord,
     SessionRecord,
-    TaskRecord,
 )
 from netsim.simulation.dataplane.control.session_control import collect_session_records
 from netsim.simulation.dataplane.driver.memory import DataPlaneMemory
@@ -32,7 +30,11 @@ from netsim.simulation.dataplane.measurement.collect import (
     collect_resource_table,
     read_workload_totals,
 )
-from netsim.simulation.dataplane.measurement.collect_services import collect_endpoint_records
+from netsim.simulation.dataplane.measurement.collect_services import (
+    TaskReading,
+    build_endpoint_records,
+    read_tasks,
+)
 from netsim.simulation.dataplane.tables.request_stats import RequestAggregator
 
 #: The counters of a resource that add up over time.
@@ -40,7 +42,6 @@ _SUMMED_ROWS = [
     RESOURCE_COUNTERS.index(name)
     for name in ("busy_ps", "wait_sum_ps", "waits", "drops", "bytes_sent", "zero_waits")
 ]
-_TASK_COUNTERS = sorted(set(TaskRecord._fields) - {"cpu_limit", "pool_utilization"})
 _QUEUE_COUNTERS = ("published", "done", "failed", "rejected", "dropped", "lost")
 
 
@@ -66,7 +67,9 @@ class Window:
         accounting.read_period(self.since_ps, self.until_ps)
         self._totals = read_workload_totals(memory)
         self._resources = collect_resource_table(memory, with_waits=False)
-        self._endpoints = self._read_endpoints()
+        self._meters = collect_resource_table(memory, meters=True, with_waits=False)
+        self._task_counts, utilization = read_tasks(memory)
+        self._pool_busy_ps = utilization * memory.run.duration_ps
         self._queues = collect_queue_records(memory)
         self._events = memory.run.handled_resource_event_count
 
@@ -90,23 +93,26 @@ class Window:
             resources=_subtract_resources(
                 collect_resource_table(memory, with_waits=False), self._resources
             ),
-            endpoints=_subtract_endpoints(self._read_endpoints(), self._endpoints, length_ps),
+            endpoints=self._collect_endpoints(),
             queues=self._collect_queues(),
             accounts={place: _shift_account(x, self.since_ps) for place, x in accounts.items()},
             sessions={name: _crop_sessions(x, self.since_ps) for name, x in sessions.items()},
             conntrack_peak=memory.topology.flow_tables.get_conntrack_peaks(),
         )
 
-    def _read_endpoints(self) -> dict[str, EndpointRecord]:
-        """Return the records, with the busy time (ps) of each pool in place of its utilization."""
+    def _collect_endpoints(self) -> dict[str, EndpointRecord]:
         memory = self._memory
         meters = collect_resource_table(memory, meters=True, with_waits=False)
-        endpoints = collect_endpoint_records(memory, meters)
-        for each in endpoints.values():
-            for name, task in each.tasks.items():
-                busy_ps = task.pool_utilization * memory.run.duration_ps
-                each.tasks[name] = task._replace(pool_utilization=busy_ps)
-        return endpoints
+        counts, utilization = read_tasks(memory)
+        pool_busy_ps = utilization * memory.run.duration_ps
+        known = len(self._task_counts)  # New tasks come last.
+        counts[:known] -= self._task_counts
+        pool_busy_ps[:known] -= self._pool_busy_ps
+        reading = TaskReading(counts, pool_busy_ps / (self.until_ps - self.since_ps))
+        endpoints = build_endpoint_records(
+            memory, _subtract_resources(meters, self._meters), reading
+        )
+        return {name: replace(each, latency_histogram={}) for name, each in endpoints.items()}
 
     def _collect_queues(self) -> dict[str, QueueRecord]:
         queues = {}
@@ -123,27 +129,6 @@ def _subtract_resources(new: ResourceTable, old: ResourceTable) -> ResourceTable
     counts = new.counts.copy()
     counts[_SUMMED_ROWS, : len(old)] -= old.counts[_SUMMED_ROWS]
     return replace(new, counts=counts)
-
-
-def _subtract_endpoints(
-    new: Mapping[str, EndpointRecord], old: Mapping[str, EndpointRecord], length_ps: int
-) -> dict[str, EndpointRecord]:
-    endpoints = {}
-    for name, endpoint in new.items():
-        before = old.get(name, EndpointRecord(0, {}, {}))
-        tasks = {
-            task: _subtract_task(counters, before.tasks.get(task), length_ps)
-            for task, counters in endpoint.tasks.items()
-        }
-        endpoints[name] = EndpointRecord(endpoint.latency_sum_ps - before.latency_sum_ps, {}, tasks)
-    return endpoints
-
-
-def _subtract_task(new: TaskRecord, old: TaskRecord | None, length_ps: int) -> TaskRecord:
-    old = old or TaskRecord(0, 0, None, 0.0)
-    counts = {key: getattr(new, key) - getattr(old, key) for key in _TASK_COUNTERS}
-    pool_utilization = (new.pool_utilization - old.pool_utilization) / length_ps
-    return new._replace(**counts, pool_utilization=pool_utilization)
 
 
 def _shift_account(account: Account, since_ps: int) -> Account:
