@@ -422,6 +422,21 @@ def test_full_resource_is_named_only_under_open_load() -> None:
     assert not judge_workers(early, faults="[{at: 9s, crash: node-2}]")[0].reason
 
 
+def test_margin_of_a_full_resource_is_the_overload_beyond_the_noise() -> None:
+    def measure_margin(per_s: float, noise: float) -> float:
+        in_progress = 100 + per_s * SECONDS + noise * np.sin(SECONDS / 4)
+        account = make_account(200 * SECONDS, in_progress=in_progress)
+        full = make_resource("web.1/workers", "workers", 1)
+        run = make_busy_run(full, accounts={Place("workload", "users"): account})
+        (check,) = judge_capacity(make_metrics(run))
+        return check.margin
+
+    # The backlog grows by 1% of the arrivals, of which a queue at its limit explains a third.
+    assert measure_margin(2, noise=0) == pytest.approx(-0.0065, abs=0.0005)
+    assert measure_margin(1, noise=0) < 0
+    assert measure_margin(1, noise=60) == 0
+
+
 def test_full_service_is_not_named_if_its_only_caller_prefers_another() -> None:
     def is_full(other: float) -> bool:
         busy = [make_resource(f"{x}.1/workers", "workers", y) for x, y in (("a", 1), ("b", other))]

@@ -8,6 +8,7 @@ import pytest
 
 import netsim
 from netsim.results.schema.summary import Capacity
+from tests.helpers import REPO_ROOT
 
 pytestmark = pytest.mark.slow
 
@@ -36,6 +37,35 @@ def test_max_load_is_just_below_the_rate_of_the_workers(name: str, service_rps: 
     assert 0.85 * service_rps < capacity.rps.low <= capacity.rps.value < service_rps
     assert capacity.rps.high == pytest.approx(service_rps, rel=1e-3)
     assert capacity.cause.code == "workers"
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("seed", [1, 2, 3])
+@pytest.mark.usefixtures("only_max_load")
+def test_max_load_covers_the_slow_phase_of_the_search_for_ports(seed: int) -> None:
+    """Plain runs of 130 s pass at 700 req/s, and fail 16% of the requests at 1,000."""
+    assert 700 < search("small-node", seed, duration="10s").rps.value < 1000
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("seed", [1, 2, 3])
+@pytest.mark.usefixtures("only_max_load")
+def test_threshold_on_the_speed_of_a_transfer_limits_the_load(seed: int) -> None:
+    """Plain runs give the backup 77 Mbit/s at 20 req/s, and 67 Mbit/s at 30."""
+    rps = search("slow-backup", seed).rps
+
+    assert rps.value == pytest.approx(27, rel=0.15)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("seed", [1, 2, 3])
+@pytest.mark.usefixtures("only_max_load")
+def test_slow_backlog_behind_full_nodes_limits_the_load(seed: int) -> None:
+    """Plain runs of 20 to 70 s hold up to 2.2 times the load."""
+    scenario = netsim.load(REPO_ROOT / "benchmarks" / "scenarios" / "racks.yaml")
+    result = netsim.run(scenario, seed=seed, effort="quick", failure_matrix=False)
+
+    assert result.summary.capacity.factor.value == pytest.approx(2.2, rel=0.1)
 
 
 @pytest.mark.full

@@ -57,6 +57,22 @@ def test_undisturbed_sessions_pass_and_occupy_every_hop() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("start", "is_calm"), [("steady", True), ("cold", False)])
+def test_sessions_that_predate_a_steady_start_overload_nothing(start, is_calm) -> None:
+    """Opening them takes 20 s of each task's only thread, which the warm-up does not have."""
+    text = SCENARIO + '  users: {from: outside, to: "proxy:81", rate: 1/s}'
+    overrides = {
+        "start": start,
+        "duration": "10s",
+        "services.chat.work": {"cpu": "500ms", "threads": 1},
+    }
+
+    result = netsim.run(loads(text, overrides=PROXIED | overrides), effort="verdict")
+
+    assert (result.workload_metrics["users"].latency_s["mean"].value < 1) == is_calm
+
+
+@pytest.mark.slow
 def test_rolling_update_leaves_the_last_task_empty() -> None:
     """Measured with socket.io: 40/40/40 become 75/45/0, after 190 reconnections."""
     result = run(UPDATE | {"thresholds": ["sessions.clients.per_task < 60"], "runs": 2})

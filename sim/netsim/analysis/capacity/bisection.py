@@ -243,9 +243,7 @@ class _Search:
 
 def to_point_verdict(evidence: Evidence) -> SearchPointVerdict:
     """Return the status and the margins that guide a search."""
-    # That a resource is full says nothing about how near the limit is.
-    telling = (x for x in evidence.checks if x.kind != "capacity" or x.status != "inconclusive")
-    margins = {each.text: straighten_margin(each) for each in telling if each.margin}
+    margins = {each.text: straighten_margin(each) for each in evidence.checks if each.margin}
     return SearchPointVerdict(evidence.point_status, margins)
 
 

@@ -14,6 +14,8 @@ from netsim.results.records.accounts import Account
 
 #: The examined time is divided into this many steps, whose means are from this many readings.
 STEP_COUNT, READINGS_PER_STEP = 8, 32
+#: The part of a period from the middle of its first quarter to the middle of its second half.
+RISE_SPAN_FRACTION = 3 / 4 - 1 / 8
 
 
 class BacklogGrowth(NamedTuple):
@@ -75,12 +77,14 @@ class Rise(NamedTuple):
         mean: The mean in the second half, less that in the first quarter.
         swing: The highest mean of any step, less the lowest.
         late: The mean of the last step, less that of the step before the middle.
+        error: The standard error of `mean`, from the scatter of the steps about their trend.
     """
 
     arrivals: float
     mean: float
     swing: float
     late: float
+    error: float
 
 
 def measure_rise(accounts: Sequence[Account], period: Period) -> Rise:
@@ -95,4 +99,7 @@ def measure_rise(accounts: Sequence[Account], period: Period) -> Rise:
     middle = STEP_COUNT // 2
     mean = steps[middle:].mean() - steps[: middle // 2].mean()
     late = steps[-1] - steps[middle - 1]
-    return Rise(float(arrivals), float(mean), float(np.ptp(steps)), float(late))
+    # Second differences have six times the variance of a step, and none of a steady trend.
+    variance = np.mean(np.diff(steps, 2) ** 2) / 6
+    error = math.sqrt(variance * (1 / middle + 2 / middle))
+    return Rise(float(arrivals), float(mean), float(np.ptp(steps)), float(late), error)

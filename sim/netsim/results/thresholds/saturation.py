@@ -17,7 +17,7 @@ from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.network.demand import ResourceDemand, compute_demand, find_limiting_resources
 from netsim.network.model.entities import Model
 from netsim.network.model.names import Owner, find_owner
-from netsim.results.metrics.backlog import measure_rise
+from netsim.results.metrics.backlog import RISE_SPAN_FRACTION, measure_rise
 from netsim.results.metrics.cpu_credits import compute_cpu_credit_burn_ratios
 from netsim.results.metrics.periods import MIN_NO_FAULT_PERIOD_PS, Period
 from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS, Fullest
@@ -90,8 +90,12 @@ def _judge_full_resource(
     elif growth > 1 and period.is_settled:
         status = "fail"
     margin = max(0.0, full.margin or 0.0)
-    if status == "fail" or (rise.value or 0.0) > limit:
+    # The accounts also hold the work of other resources, whose noise can exceed the limit.
+    excess = (rise.value or 0.0) - limit - math.hypot(*(each.error for each in rises)) / len(rises)
+    if status == "fail":
         margin = compute_margin(max(growth * limit, rise.value or 0.0), "<", limit)
+    elif excess > 0:  # As a share of the requests, this continues the margin of the utilization.
+        margin = compute_margin(1 + excess / (RISE_SPAN_FRACTION * requests), "<", 1)
     reason = None
     if status != "pass" or not margin:  # Otherwise, it was not full after all.
         reason = message("implicit.saturated", resource=full.resource, status=status)

@@ -54,6 +54,7 @@ def _add_session_group(builder: ClientRowBuilder, name: str, load: WorkloadSpec)
         uses_tcp_keepalive=bool(keepalive and keepalive.tcp),
         client_sends_pings=load.session.pings_from == "client",
         stop_condition=("never", "error_status", "disconnect").index(load.session.stop_on),
+        predates_run=builder.topology.scenario.start != "cold" and not load.start,
         reconnect_delay_distribution=delay,
         first_backoff_distribution=first_backoff,
         backoff_parameters_offset=len(builder.floats) - 2,

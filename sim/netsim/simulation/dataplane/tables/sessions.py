@@ -31,6 +31,7 @@ class WorkloadSessionSettings(Row, line=False):
     uses_tcp_keepalive: int
     client_sends_pings: int
     stop_condition: int
+    predates_run: int  # Whether the sessions are open in a steady start.
     reconnect_delay_distribution: int
     first_backoff_distribution: int  # Or `UNSET`.
     backoff_ps: Ps

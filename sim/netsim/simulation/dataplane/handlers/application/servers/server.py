@@ -137,6 +137,12 @@ def start_request_processing(run: RunState, attempt_id: AttemptId, worker_id: Wo
         cost_ps += compute_and_record_tls_cpu_ps(
             run, attempt_id, server.node_id, attempt.request_bytes + attempt.response_bytes
         )
+    if (
+        run.now_ps < 0
+        and run.sessions.rows
+        and primitives.call_unit(run, Event.restores_open_session(attempt_id))
+    ):
+        cost_ps = Ps(0)
     prefetch_if_due_soon(run, cost_ps, PrefetchStep.SERVED_ATTEMPT, attempt_id, server_id)
     start_cpu_work(
         run, run.workers[worker_id].thread_id, cost_ps, Event.start_app_non_cpu_wait(attempt_id)

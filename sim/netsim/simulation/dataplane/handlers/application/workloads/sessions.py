@@ -141,6 +141,24 @@ def find_session_of_request(run: RunState, request_id: RequestId) -> SessionId:
 
 
 @event(unit="sessions")
+def restores_open_session(run: RunState, attempt_id: AttemptId) -> bool:
+    """Return whether an attempt is part of the request for a session that is older than the run.
+
+    A steady start opens all sessions within the warm-up, but real ones arrived over hours.
+    """
+    request = run.requests[run.attempts[attempt_id].request_id]
+    while run.clients[request.client_id].server_id != NULL_ROW_INDEX:
+        parent_id = request.parent_attempt_id
+        if parent_id == NULL_ROW_INDEX or run.attempts[parent_id].is_finished:
+            return False
+        request = run.requests[run.attempts[parent_id].request_id]
+    if not run.clients[request.client_id].opens_or_proxies_sessions:
+        return False
+    session = run.sessions[SessionId(request.sequence_number)]
+    return session.attempt_count == 1 and run.session_groups[session.group_id].predates_run == 1
+
+
+@event(unit="sessions")
 def move_connection_to_session(run: RunState, attempt_id: AttemptId, outcome: int) -> None:
     """Keep a connection open for a long-lived session after the opening request got a response.
 
