@@ -91,7 +91,7 @@ def test_alternatives_make_a_guess() -> None:
 
 def test_each_bad_entry_gets_its_line_and_the_next_step() -> None:
     entries = {
-        "services.wbe.work.cpu: {value: 10ms}": "BAD_PATH",
+        "services.wbe.work.backlog: {value: 8}": "BAD_PATH",
         "load.users.rat: {value: 200/s}": "BAD_PATH",
         "services.web.work.cpu: {value: 10ms, range: [20ms, 1s]}": "BAD_VALUE",
         "load.users.timeout: {value: 1s, range: [2s, 1ms]}": "BAD_VALUE",
@@ -104,6 +104,43 @@ def test_each_bad_entry_gets_its_line_and_the_next_step() -> None:
     expected = list(enumerate(entries.values(), FIRST_ENTRY_LINE))
     assert [(each.line, each.code) for each in problems] == expected
     assert all(each.help for each in problems)
+
+
+CALLERS = """\
+netsim: 1
+nodes: {host: {role: manager}}
+services:
+  web: {%s}
+  api: {}
+  auth: {}
+assumed:
+  "services.web.%s.share": {value: 100%%, range: [1%%, 100%%]}
+"""
+
+
+@pytest.mark.parametrize(
+    ("settings", "part", "marked"),
+    [
+        ("calls: [{to: api}, {to: auth}]", "calls[to=api]", ("calls", 0)),
+        ("calls: [{to: auth}, {to: 'tasks.api:80'}]", "calls[to=api]", ("calls", 1)),
+        ("calls: [{to: [api, auth]}]", "calls[to=api]", ("calls", 0)),
+        ("calls: [{to: auth}]", "calls[to=api]", None),
+        ("", "calls[to=api]", None),
+        ("calls: [{to: api}, {to: auth}]", "calls[1]", ("calls", 1)),
+        ("calls: [{to: api}]", "calls[1]", None),
+        ("routes: {/a: {}}", "routes./b.php", None),
+        ("", "routes./b", None),
+    ],
+)
+def test_entry_follows_its_call_and_ends_with_a_deleted_part(settings, part, marked) -> None:
+    paths = [each.path[2:4] for each in loads(CALLERS % (settings, part)).assumptions]
+    assert paths == ([marked] if marked else [])
+
+
+def test_entry_of_a_renamed_part_is_an_error_unless_the_value_has_changed() -> None:
+    text = add_entries("load.visitors.rate: {value: 200/s}")
+    assert [each.code for each in collect_problems(text)] == ["BAD_PATH"]
+    assert not loads(text.replace("rate: 200/s", "rate: 300/s")).is_load_assumed
 
 
 def test_option_sets_a_key_of_an_image_that_has_only_a_name() -> None:

@@ -1,11 +1,18 @@
-"""Reads the `assumed` key of a scenario, and varies the values that it marks."""
+"""Reads the `assumed` key of a scenario, and varies the values that it marks.
+
+An entry names a call by its position, or by its target, as in `calls[to=api]`, which survives edits
+of the list. The entry of a deleted call, route, workload or other named part no longer counts. It
+is an error only if the part seems to be renamed or misspelled, which would hide an assumption.
+"""
 
 from __future__ import annotations
 
 import json
 import re
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from functools import cache
+from itertools import product
 from typing import Any, NamedTuple
 
 from pydantic import TypeAdapter, ValidationError
@@ -20,6 +27,7 @@ from netsim.scenario.schema.assumed import AssumedSpec, parse_alike_quantities
 from netsim.scenario.schema.distributions import DistributionForm
 from netsim.scenario.schema.introspection import find_schema_model_at_path, list_valid_keys_at_path
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.types import SchemaModel
 from netsim.scenario.yaml_tree import YamlNode
 
@@ -31,6 +39,7 @@ _CHOICE_KEYS: dict[GuessKind, tuple[str, ...]] = {
 }
 #: Where a distribution has its mean, if it is not written as a plain value.
 _PATHS_TO_MEAN = (("exponential", "mean"), ("lognormal", "mean"), ("constant",))
+_CALL_SELECTOR_PATTERN = re.compile(r"\[to=([^\]]+)\]")
 
 
 class AssumedValues(NamedTuple):
@@ -43,9 +52,12 @@ class AssumedValues(NamedTuple):
 class _UnknownPathError(LookupError):
     """A key path names something that neither the scenario nor its schema has."""
 
-    def __init__(self, parent: PathTuple, name: str, valid_names: list[str]) -> None:
+    def __init__(self, parent: PathTuple, rest: str, valid_names: list[str]) -> None:
+        name = rest.removeprefix(".").partition(".")[0]
         owner = f'"{format_key_path(parent)}"' if parent else "the scenario"
         super().__init__(f'{owner} has no "{name}"')
+        self.parent = parent
+        self.rest = rest
         self.suggestion = suggest_closest_name(name, valid_names)
 
 
@@ -72,12 +84,12 @@ def read_assumed_values(
     entries: dict[PathTuple, AssumedSpec] = {}
     for key_path, node in tree.find_all("assumed", "*"):
         key = str(key_path[1])
-        path = _find_path(key, tree, written, problems)
-        if path is None:
-            continue
         try:
             spec = AssumedSpec.model_validate(node.to_python())
         except ValidationError:  # The validation of the whole scenario reports it.
+            continue
+        path = _find_path(key, spec, tree, written, problems)
+        if path is None:
             continue
         problems += _check_entry(tree, key, path, spec)
         if _is_in_use(tree, path, spec):
@@ -111,22 +123,58 @@ def find_incomplete_values(tree: YamlNode, assumptions: Iterable[Assumption]) ->
 
 
 def _find_path(
-    key: str, tree: YamlNode, written: YamlNode, problems: list[Problem]
+    key: str, spec: AssumedSpec, tree: YamlNode, written: YamlNode, problems: list[Problem]
 ) -> PathTuple | None:
-    """Return the path of the value that an entry marks, or report that there is none."""
+    """Return the path of the value that an entry marks, if there is one."""
+    with suppress(_UnknownPathError):
+        return _resolve(key, tree)
     try:
-        path = _split_path(key, tree)
-    except _UnknownPathError:
-        try:
-            path = _split_path(key, written)
-        except _UnknownPathError as error:
+        path = _resolve(key, written)
+    except _UnknownPathError as error:
+        if not _is_deleted(key, spec, written, error):
             hint = "correct the path, or delete this entry if the value is gone"
             help = f"{error.suggestion or ''} {hint}".strip()
             place = ("assumed", key)
             problems.append(tree.create_problem(place, "BAD_PATH", str(error), help, of_key=True))
-            return None
+        return None
+    # An option has replaced the calls, so the position may now be that of another one.
+    return None if _CALL_SELECTOR_PATTERN.search(key) else path
+
+
+def _is_deleted(key: str, spec: AssumedSpec, tree: YamlNode, error: _UnknownPathError) -> bool:
+    """Return whether an entry's part is gone, and no other part has its value without an entry."""
+    if error.parent[-1:] == ("calls",):
+        return error.rest.startswith("[")
+    if list_valid_keys_at_path(error.parent) or not error.rest.startswith("."):
+        return False
+    parent = tree.find(error.parent)
+    start = key.removesuffix(error.rest)
+    # A name can contain dots, so the keys below it may start at any of them.
+    ends = [error.rest[dot.start() :] for dot in re.finditer(r"(?<=.)\.|$", error.rest)]
+    for name, end in product(parent.get_children() if parent else (), ends):
+        renamed = f"{start}.{name}{end}"
+        with suppress(_UnknownPathError):
+            path = _resolve(renamed, tree)
+            if _is_in_use(tree, path, spec) and not tree.find(("assumed", renamed)):
+                return False
+    return True
+
+
+def _resolve(key: str, tree: YamlNode) -> PathTuple:
+    """Return the path for the key of an entry. That of a distribution leads to its mean."""
+    path = _split_path(key, tree)
     means = ((*path, *suffix) for suffix in _PATHS_TO_MEAN)
     return next((mean for mean in means if tree.find(mean)), path)
+
+
+def _find_call(calls: YamlNode | None, name: str) -> int | None:
+    """Return the position of the first call in a list that has a target of this name."""
+    for (index, *_), targets in calls.find_all("*", "to") if calls else ():
+        for _, target in targets.iter_leaves():
+            with suppress(UnitError):
+                if isinstance(index, int) and Target.parse_url(target.value).name == name:
+                    return index
+    return None
 
 
 def _split_path(key: str, tree: YamlNode) -> PathTuple:
@@ -135,6 +183,13 @@ def _split_path(key: str, tree: YamlNode) -> PathTuple:
     rest = f".{key}"
     while rest:
         node = tree.find(path)
+        if selector := _CALL_SELECTOR_PATTERN.match(rest):
+            index = _find_call(node, selector[1])
+            if index is None:
+                raise _UnknownPathError(path, rest, [])
+            path = (*path, index)
+            rest = rest[selector.end() :]
+            continue
         starts = (rest[1 : end.start()] for end in re.finditer(r"(?<=.)[.\[]|$", rest))
         if own := [name for name in starts if node and rest[0] == "." and node.get_child(name)]:
             path = (*path, own[-1])
@@ -145,8 +200,7 @@ def _split_path(key: str, tree: YamlNode) -> PathTuple:
         by_text = {f"[{x}]" if isinstance(x, int) else f".{x}": x for x in names}
         matches = [x for x in by_text if f"{rest}.".startswith((f"{x}.", f"{x}["))]
         if not matches:
-            name = rest.removeprefix(".").partition(".")[0]
-            raise _UnknownPathError(path, name, [str(each) for each in names])
+            raise _UnknownPathError(path, rest, [str(each) for each in names])
         longest = max(matches, key=len)
         path = (*path, by_text[longest])
         rest = rest.removeprefix(longest)

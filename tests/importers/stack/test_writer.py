@@ -84,7 +84,7 @@ def test_estimates_and_guessed_shares_are_listed_with_their_ranges() -> None:
         "nodes.node.cores": {"value": 4, "range": [2, 16], "fitted": True, "reason": "fit"},
         "services.lb.software": {"value": "traefik", "alternatives": ["proxy"]},
         **{f"services.lb.routes.{route}.share": equal_split for route in routes},
-        "services.web.calls[1].share": {
+        "services.web.calls[to=api].share": {
             "value": "100%",
             "range": ["1%", "100%"],
             "reason": "one call per request",

@@ -122,7 +122,7 @@ def write_routes(
     draft.services[entry_point]["routes"] = outer
     if inner:
         draft.services[application]["routes"] = inner
-        draft.calls.pop(entry_point, None)
+        draft.remove_calls(entry_point)
 
 
 def format_shares(weights: Mapping[str, float]) -> dict[str, str]:

@@ -10,6 +10,7 @@ from netsim.core.grouping import group_by_key
 from netsim.importers.stack.draft import ScenarioDraft
 from netsim.scenario.assumed_values import shorten_to_distribution
 from netsim.scenario.problems import PathTuple
+from netsim.scenario.schema.targets import Target
 from netsim.scenario.yaml_tree import parse_yaml
 
 #: The value of the `assumed` key: the settings of each entry, by key path.
@@ -37,7 +38,7 @@ def list_assumed_entries(draft: ScenarioDraft) -> AssumedEntries:
     for path, (chosen, *others) in choices.items():
         if others:
             entries[path] = {"value": chosen, "alternatives": others}
-    return {_join_path(path): entry for path, entry in entries.items()}
+    return {_format_key(draft, path): entry for path, entry in entries.items()}
 
 
 def _iter_guessed_shares(draft: ScenarioDraft) -> Iterator[tuple[PathTuple, object]]:
@@ -91,7 +92,10 @@ def _to_scalar(text: str) -> int | str:
     return int(text) if text.isdigit() else text
 
 
-def _join_path(path: PathTuple) -> str:
-    """Format a key path in full. `format_key_path` shortens long names."""
-    parts = (f"[{part}]" if isinstance(part, int) else f".{part}" for part in path)
-    return "".join(parts).removeprefix(".")
+def _format_key(draft: ScenarioDraft, path: PathTuple) -> str:
+    """Format a key path in full, and name a call by its target instead of its position."""
+    if path[2:3] == ("calls",):
+        call = draft.calls[str(path[1])][int(path[3])]
+        target = Target.parse(call.shared_name or draft.get_target_name(call.to))
+        path = (*path[:2], f"calls[to={target.name}]", *path[4:])
+    return ".".join(map(str, path))

@@ -112,6 +112,11 @@ class ScenarioDraft:
             key: text for key, text in comments.items() if not key.startswith(f"{path}.")
         }
 
+    def remove_calls(self, service: str) -> None:
+        """Remove the calls of a service, with their assumptions."""
+        self.calls.pop(service, None)
+        self.remove_comments(f"services.{service}.calls")
+
     def scale_load(self, factor: float) -> None:
         """Multiply the rate of every workload, whether it is assumed or measured."""
         for name, settings in self.load.items():

@@ -135,9 +135,8 @@ def _merge(new: Sequence[YamlBlock], previous: str) -> tuple[list[YamlBlock], li
             merged.append(block)
             continue
         edited.append(block.name or "head")
-        merged.append(
-            own if block.checksum == imported else _merge_keys(own, block, keys, conflicts)
-        )
+        is_unchanged = imported in (block.checksum, _number_calls(block).checksum)
+        merged.append(own if is_unchanged else _merge_keys(own, block, keys, conflicts))
     if conflicts:
         advice = (
             "the new import contradicts your edits, so nothing was written. Delete a key to take "
@@ -181,7 +180,7 @@ def _merge_keys(
             values = (format_single_line_yaml(each[path]) for each in (mine, theirs))
             conflicts.append(f"{format_key_path(path)}: {' in the file, but now '.join(values)}")
     kept = {key: entry for key, entry in assumed.items() if entry is not None}
-    return replace(own, lines=tuple(text.splitlines()), assumed=_fit_to_calls(kept, own, new, text))
+    return replace(own, lines=tuple(text.splitlines()), assumed=kept)
 
 
 def _find_orphans(mine: Leaves, theirs: Leaves, imported: Mapping[str, str]) -> Iterator[str]:
@@ -232,19 +231,9 @@ def _write(text: str, path: KeyPath, value: object, conflicts: list[str]) -> str
         return text
 
 
-def _fit_to_calls(
-    assumed: Mapping[str, object], own: YamlBlock, new: YamlBlock, text: str
-) -> dict[str, object]:
-    """Give the entries on the shares of calls the positions that those have in the merged text."""
-    targets = _list_targets(text)
-    fitted = {}
-    for key, entry in assumed.items():
-        call = re.search(r"(?<=\.calls\[)\d+", key)
-        if call is None:
-            fitted[key] = entry
-            continue
-        source = own if own.assumed.get(key) == entry and key not in new.assumed else new
-        target = _list_targets("\n".join(source.lines))[int(call[0]) :][:1]
-        if target and target[0] in targets:
-            fitted[f"{key[: call.start()]}{targets.index(target[0])}{key[call.end() :]}"] = entry
-    return fitted
+def _number_calls(block: YamlBlock) -> YamlBlock:
+    """Return a block as older files have it, whose entries name a call by its position."""
+    assumed = block.assumed
+    for index, target in enumerate(_list_targets("\n".join(block.lines))):
+        assumed = {key.replace(f"[to={target}]", f"[{index}]"): x for key, x in assumed.items()}
+    return replace(block, assumed=assumed)

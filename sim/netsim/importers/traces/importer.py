@@ -229,8 +229,7 @@ class _TraceDraftEditor:
         settings = self._draft.services[name]
         draft.remove_comments(f"services.{name}.routes")
         if name in self._traced:
-            draft.remove_comments(f"services.{name}.calls")
-            draft.calls.pop(name, None)
+            draft.remove_calls(name)
         works = self._split_into_cpu_and_io_wait(name, keys)
         shares = self._compute_route_percentages(name, keys)
         routes: dict[str, dict[str, Any]] = {}

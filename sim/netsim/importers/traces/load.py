@@ -86,7 +86,7 @@ def replace_workloads(
     }
     for proxy in {proxy_by_backend.get(service, "") for service, _ in rates} - {""}:
         draft.services[proxy]["routes"] = {}
-        draft.calls.pop(proxy, None)
+        draft.remove_calls(proxy)
     draft.load = {}
     for (service, route), rate in rates.items():
         entry = proxy_by_backend.get(service, service)

@@ -274,6 +274,8 @@ class Scenario(SchemaModel):
         Effect.NONE,
         default={},
         description="The values that are only estimates, by key path. `netsim import` writes them. "
+        "A path can name a call by its target, as in `calls[to=api]`. The entry of a part that you "
+        "have deleted is ignored. "
         "While a workload's rate is one, failed requests alone do not fail a run.",
     )
     extension: ExtensionSpec = declare_key(
