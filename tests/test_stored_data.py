@@ -4,6 +4,7 @@ Never record these files again.
 """
 
 import json
+import shutil
 
 import pytest
 
@@ -81,6 +82,19 @@ def test_scenario_opens_with_a_host_profile(tmp_path):
     assert len(build_model(scenario).tasks) == 2
 
 
+def test_imported_scenario_opens_and_keeps_an_edit_in_a_new_import(tmp_path):
+    shutil.copytree(STORED / "e30f45b6/imported", tmp_path, dirs_exist_ok=True)
+    file = tmp_path / "imported.yaml"
+    assert sum(each.is_share for each in netsim.load(file).assumptions) == 2
+    edited = file.read_text().replace("- {to: auth}", "#")
+
+    file.write_text(netsim.import_stack(tmp_path / "stack.yml").to_yaml(str(tmp_path), edited)[0])
+
+    scenario = netsim.load(file)
+    assert len(scenario.services["web"].calls) == 1
+    assert sum(each.is_share for each in scenario.assumptions) == 1
+
+
 def test_sweep_file_opens():
     points = read_sweep_file(STORED / "a496193b/sweep.yaml").list_parameter_combinations()
 
@@ -93,3 +107,25 @@ def test_recording_opens():
     assert list(read_recording(STORED / "e30f45b6/recording").swarm.services) == list(
         stored["services"]
     )
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "cause"),
+    [
+        ('"role": "manager"', '"role": "Manager"', r"nodes\[0\].role"),
+        ('"cores": ', '"cores": NaN, "x": ', "line [0-9]+ column"),
+        ('"netsim-recording": 1', '"netsim-recording": 2', "version 1"),
+    ],
+)
+def test_edited_recording_is_refused_with_the_cause(old, new, cause, tmp_path):
+    text = (STORED / "e30f45b6/recording/swarm.json").read_text(encoding="utf-8")
+    (tmp_path / "swarm.json").write_text(text.replace(old, new, 1), encoding="utf-8")
+
+    with pytest.raises(netsim.NetsimError, match=f"swarm.json .*{cause}"):
+        read_recording(tmp_path)
+
+
+@pytest.mark.parametrize("name", ["plan", "fix", "comparison"])
+def test_answer_is_not_taken_for_a_damaged_result(name):
+    with pytest.raises(netsim.NetsimError, match="is not a result"):
+        netsim.load_result(STORED / f"e30f45b6/{name}.json")

@@ -94,7 +94,9 @@ def test_log_with_unparsed_requests_blocks_a_pass(other, is_blocked):
     invoke(f"{IMPORT} --cpu web=1ms --requests a.log")
 
     assert bool(list_blocking("s.yaml")) == is_blocked
-    assert invoke("run s.yaml --effort verdict --jobs 1").exit_code == (98 if is_blocked else 0)
+    result = invoke("run s.yaml --effort verdict --jobs 1")
+    assert result.exit_code == (98 if is_blocked else 0)
+    assert result.stdout.endswith("did not parse.\n") == is_blocked
 
 
 OTHERS = "  api: {image: example/api, environment: {DB_HOST: db}}\n  db: {image: postgres}\n"
@@ -130,6 +132,19 @@ def test_call_that_the_user_deleted_stays_away():
     assert invoke(f"{IMPORT} --cpu web=3ms").exit_code == 0
     assert read_scenario()["services"]["web"] == {"work": {"cpu": {"exponential": {"mean": "3ms"}}}}
     assert not list_blocking("s.yaml")
+
+
+def test_assumed_share_stays_with_its_call_when_another_is_deleted():
+    others = "  api: {image: example/api}\n  auth: {image: example/auth}\n"
+    write_stack("environment: {API_URL: 'http://api', AUTH_URL: 'http://auth'}", others)
+    invoke(IMPORT)
+    edit("- {to: api}", "#")
+
+    shares = [each.path for each in netsim.load("s.yaml").assumptions if each.is_share]
+    assert shares == [("services", "web", "calls", 0, "share")]
+
+    edit('  "services.web.calls[to=auth]', "  #")
+    assert not any(each.is_share for each in netsim.load("s.yaml").assumptions)
 
 
 def test_scenario_with_a_service_that_the_stack_has_lost_is_stale():

@@ -46,6 +46,16 @@ def test_encoding_and_line_ends_do_not_matter(command):
         assert (0, expected.stdout) == (expected.exit_code, invoke(command).stdout), encoding
 
 
+@pytest.mark.parametrize("end", ["\n", "\r\n", "\r"])
+def test_line_ends_of_a_dockerfile_and_a_script_do_not_matter(end):
+    Path("s.yml").write_text("services:\n  web: {image: a, build: .}\n")
+    dockerfile = 'FROM python:3.12\nCOPY . /app\nCMD ["/app/start.sh"]\n'
+    Path("Dockerfile").write_text(dockerfile, newline=end)
+    Path("start.sh").write_text("#!/bin/sh\nset -e\nexec gunicorn -w 7 app\n", newline=end)
+
+    assert netsim.load("s.yml").services["web"].work.workers == 7
+
+
 def test_tabs_are_allowed_after_the_indentation():
     Path("s.yml").write_text("services:\t# All\n  web:\t\n    image:\ta\t# One\n    networks:\n")
 

@@ -2,9 +2,15 @@
 
 import sys
 
+import numpy as np
 import pytest
 
-from netsim.core.arrays import HUGE_PAGE_BYTES, allocate_aligned_zeros, release_pages
+from netsim.core.arrays import (
+    HUGE_PAGE_BYTES,
+    allocate_aligned_zeros,
+    allocate_sparse_zeros,
+    release_pages,
+)
 
 PAGE_INTS = HUGE_PAGE_BYTES // 8
 
@@ -17,3 +23,8 @@ def test_release_frees_only_the_whole_pages_inside_a_slice() -> None:
     release_pages(cells[1:-1])
 
     assert cells.reshape(4, -1).sum(axis=1).tolist() == [PAGE_INTS, 0, 0, PAGE_INTS]
+
+
+def test_array_beyond_the_address_space_is_a_memory_error():
+    with pytest.raises(MemoryError):
+        allocate_sparse_zeros((2**58,), np.int64)

@@ -57,5 +57,8 @@ def allocate_sparse_zeros(shape: tuple[int, ...], dtype: type[np.number]) -> npt
     `np.zeros` asks for huge pages, so a few writes would make a large array resident as a whole.
     """
     count = math.prod(shape)
-    pages = mmap.mmap(-1, max(1, count * np.dtype(dtype).itemsize), access=mmap.ACCESS_COPY)
+    try:
+        pages = mmap.mmap(-1, max(1, count * np.dtype(dtype).itemsize), access=mmap.ACCESS_COPY)
+    except OSError as error:  # As under `ulimit -v`. Callers expect what NumPy would raise.
+        raise MemoryError(error.strerror) from None
     return np.frombuffer(pages, dtype, count).reshape(shape)

@@ -318,7 +318,7 @@ stack:
     title: Proxy cannot start
     harm: cannot_serve
     severity: error
-    why: Traefik exits if it gets an option of another major version, and `traefik healthcheck` fails without the ping option. Swarm then restarts the task forever. netsim simulates the proxy without tasks, and `netsim check` exits with code 3.
+    why: Traefik exits if it gets an option of another major version, and `traefik healthcheck` fails without the ping option. PgBouncer exits if a number or a mode has quotes or a trailing comment. Swarm then restarts the task forever. netsim simulates the proxy without tasks, and `netsim check` exits with code 3.
     fix: Correct the option or the health check.
   request-path:
     title: Where the requests go

@@ -94,7 +94,9 @@ def load_result(path: str | os.PathLike[str]) -> ResultData:
     """
     file = Path(path) / RESULT_FILE if Path(path).is_dir() else Path(path)
     document = read_document(file)
-    if not isinstance(document, dict) or not {"schema", "manifest"} <= document.keys():
+    keys = document.keys() if isinstance(document, dict) else set()
+    # The JSON of `netsim plan` and `netsim fix` has a schema and a manifest too.
+    if not {"schema", "manifest"} <= keys or "changes" in keys:
         raise ResultError(f"{file} is not a result of `netsim run`")
     if document["schema"] != SCHEMA_VERSION:
         raise ResultError(

@@ -6,6 +6,8 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from docker.errors import APIError
+from requests.exceptions import JSONDecodeError
 
 from netsim.analysis.loading import loads
 from netsim.importers.live import docker_client
@@ -26,6 +28,22 @@ def test_repeated_reading_of_a_container_is_kept_once(monkeypatch: pytest.Monkey
         docker_client._sample_container_stats(daemon)
 
     assert [each.time_s for each in container.samples] == [1, 2]
+
+
+@pytest.mark.parametrize("error", [APIError("500"), JSONDecodeError("empty", "", 0)])
+def test_container_without_statistics_does_not_end_the_sampling(error: Exception) -> None:
+    containers = [RecordedContainer(key, key, "app", "n1", []) for key in ("gone", "running")]
+
+    def stats(key: str, **_: object) -> dict:
+        if key == "gone":
+            raise error
+        return {"read": "2027-01-01T00:00:00Z", "cpu_stats": {"cpu_usage": {"total_usage": 1}}}
+
+    daemon = docker_client.DaemonConnection("host", SimpleNamespace(stats=stats))
+    daemon.containers = containers
+    docker_client._sample_container_stats(daemon)
+
+    assert (daemon.error, [len(each.samples) for each in containers]) == ("", [0, 1])
 
 
 def test_cpu_time_is_the_usage_divided_by_the_traced_rate(tmp_path: Path) -> None:

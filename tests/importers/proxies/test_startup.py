@@ -12,6 +12,7 @@ import pytest
 import netsim
 from netsim.importers.stack.proxies import list_proxies
 from netsim.scenario.safety import can_add_copies
+from tests.importers.proxies.helpers import INI, format_settings, read_proxy
 from tests.importers.stack.helpers import parse_services, write_services
 
 SWARM_MODE = "command: [--providers.docker.swarmMode=true]"
@@ -83,3 +84,31 @@ def test_limit_behind_a_proxy_sees_its_address(
     ]
 
     assert [each.detail.params["front"] for each in findings] == fronts
+
+
+@pytest.mark.parametrize(
+    ("line", "can_serve"),
+    [
+        ("pool_mode = Transaction", True),
+        ('pool_mode = "transaction"', False),
+        ("default_pool_size = 5 ; five", False),
+        ('server_reset_query = "DISCARD ALL"', True),
+        ('[databases]\nb = "host=b port=1"', False),
+        ("[databases]\nb = host='b'", True),
+    ],
+)
+def test_pgbouncer_rejects_quotes_and_comments(tmp_path: Path, line: str, can_serve) -> None:
+    text = f"[databases]\na = host=a\n[pgbouncer]\n{line}\n"
+
+    proxy = read_proxy(tmp_path, "edoburu/pgbouncer", {INI: text})
+
+    assert proxy.can_serve == can_serve
+    assert any(each.code == "proxy-cannot-start" for each in proxy.findings) != can_serve
+
+
+def test_mode_of_pgbouncer_ignores_case(tmp_path: Path) -> None:
+    text = "[databases]\na = host=a\n[pgbouncer]\npool_mode = Transaction\n"
+
+    proxy = read_proxy(tmp_path, "edoburu/pgbouncer", {INI: text})
+
+    assert "limit.hold=request" in format_settings(proxy)

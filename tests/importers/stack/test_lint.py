@@ -87,8 +87,8 @@ def test_each_kind_of_external_resource_must_be_created() -> None:
     rest = (
         "configs: {a: {external: true}, b: {external: false}}\nsecrets: {c: {external: {name: d}}}"
     )
-    findings = lint(parse_services("web: {image: a}", rest=rest), "external-resource")
-    assert [each.detail.params for each in findings] == [
+    (finding,) = lint(parse_services("web: {image: a}", rest=rest), "external-resource")
+    assert [each.params for each in finding.detail.params["groups"]] == [
         {"kind": "config", "names": ("a",)},
         {"kind": "secret", "names": ("d",)},
     ]

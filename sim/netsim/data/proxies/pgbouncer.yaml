@@ -29,10 +29,10 @@ rules:
   - match: 'host .*'
     if: is_pool
     set: {retries.try_all_backends: true, retries.retry_on: no-connection}
-  - match: 'pool_mode (?:transaction|statement)'
+  - match: 'pool_mode (?i:transaction|statement)'
     set: {limit.hold: request}
   # The preset simulates session pooling.
-  - match: '(?:host .*|pool_mode session)'
+  - match: '(?:host .*|pool_mode (?i:session))'
     if: name == 'pool_mode' or 'pool_mode' not in given
     omits: session pooling for clients without a given pool size
   # There is a pool for each database and user. One of each is assumed.

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from operator import itemgetter
-from typing import Annotated, Any
+from typing import Annotated, Any, Literal
 
 from pydantic import Field
 
@@ -37,7 +37,7 @@ class RecordedNode:
     Attributes:
         id: The node ID.
         hostname: The hostname.
-        role: "manager" or "worker".
+        role: Its role in the swarm.
         cores: The number of CPUs.
         memory_bytes: The size of the memory.
         engine: The Docker Engine version.
@@ -51,7 +51,7 @@ class RecordedNode:
 
     id: str
     hostname: str
-    role: str
+    role: Literal["manager", "worker"]
     cores: int
     memory_bytes: Annotated[int, Field(alias="memory")]
     engine: str

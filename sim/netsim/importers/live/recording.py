@@ -13,13 +13,15 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
-from pydantic import TypeAdapter
+from pydantic import TypeAdapter, ValidationError
+from pydantic_core import from_json
 
 from netsim.core.arrays import Float64Array
 from netsim.core.text import decode
 from netsim.importers.live.api_models import RecordedSwarm
 from netsim.importers.live.errors import SwarmFileError
 from netsim.importers.logs.traffic import Traffic
+from netsim.scenario.problems import format_key_path
 from netsim.scenario.sanitize import sanitize_strings
 
 #: The version of the file format.
@@ -146,33 +148,30 @@ def read_recording(path: str | os.PathLike[str]) -> SwarmRecording:
     Raises:
         SwarmFileError: The directory is not a recording, or has another format version.
     """
+    swarm = _read_versioned_json(Path(path, SWARM_FILE_NAME), RecordedSwarm)
+    requests = Path(path, REQUESTS_FILE_NAME)
+    traffic = _read_versioned_json(requests, Traffic) if requests.exists() else None
+    return SwarmRecording(swarm, traffic)
+
+
+def _read_versioned_json(path: Path, kind: type) -> Any:
     try:
-        swarm = TypeAdapter(RecordedSwarm).validate_python(
-            _read_versioned_json(Path(path) / SWARM_FILE_NAME)
-        )
-        requests = Path(path) / REQUESTS_FILE_NAME
-        if not requests.exists():
-            return SwarmRecording(swarm)
-        return SwarmRecording(
-            swarm, TypeAdapter(Traffic).validate_python(_read_versioned_json(requests))
-        )
+        data = sanitize_strings(from_json(decode(path.read_bytes()), allow_inf_nan=False))
+        if isinstance(data, dict) and data.get("netsim-recording") == RECORDING_FORMAT_VERSION:
+            return TypeAdapter(kind).validate_python(data)
+        cause = f"it is not in version {RECORDING_FORMAT_VERSION} of the format"
     except OSError as error:
         reason = (error.strerror or "unknown error").lower()
         raise SwarmFileError(
-            f"{path} is not a recording ({SWARM_FILE_NAME}: {reason}): create one with "
+            f"{path.parent} is not a recording ({path.name}: {reason}): create one with "
             "`netsim record`"
         ) from None
-    except (ValueError, TypeError, KeyError, AttributeError, RecursionError):
-        raise SwarmFileError(
-            f"the recording {path} is damaged or from another version: record it again"
-        ) from None
-
-
-def _read_versioned_json(path: Path) -> dict[str, Any]:
-    data = sanitize_strings(json.loads(decode(path.read_bytes())))
-    if data.pop("netsim-recording") != RECORDING_FORMAT_VERSION:
-        raise ValueError("another version")
-    return dict(data)
+    except ValidationError as error:
+        first = error.errors()[0]
+        cause = f"{format_key_path(first['loc'])}: {first['msg']}"
+    except ValueError as error:
+        cause = f"it is not valid JSON: {error}"
+    raise SwarmFileError(f"{path} is damaged or from another version ({cause}): record it again")
 
 
 def _format_versioned_json(content: RecordedSwarm | Traffic) -> str:

@@ -96,11 +96,13 @@ class ProxyConfig:
         upstreams: The pools of its routes.
         directives: All directives, whether or not they apply to an upstream.
         addresses: A directive for each address on which it listens, with that as its value.
+        rejected: The directives because of which it exits at once.
     """
 
     upstreams: list[Upstream] = field(default_factory=list)
     directives: list[Directive] = field(default_factory=list)
     addresses: list[Directive] = field(default_factory=list)
+    rejected: list[Directive] = field(default_factory=list)
 
 
 def select(directives: Iterable[Directive], *names: str) -> list[Directive]:

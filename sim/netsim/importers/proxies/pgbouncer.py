@@ -1,4 +1,8 @@
-"""Reads pgbouncer.ini, or the variables from which the common images generate it."""
+"""Reads pgbouncer.ini, or the variables from which the common images generate it.
+
+PgBouncer takes quotes and a trailing comment for a part of a value, and rejects the file if that is
+a number or a mode: validation/behavior/pgbouncer-rejects-quoted-values.sh.
+"""
 
 from __future__ import annotations
 
@@ -16,20 +20,25 @@ def read_pgbouncer(source: ProxySource) -> ProxyConfig:
     """Return an upstream for each database."""
     settings: dict[str, Directive] = {}
     databases = []
-    others = []
+    config = ProxyConfig()
     section = ""
     for each in _iter_lines(source, source.find_main_files() or source.find_other_files()[:1], 0):
         if each.name.startswith("["):
             section = each.name
         elif section == "[pgbouncer]":
             settings[each.name] = each
+            is_typed = re.fullmatch(source.table["environment"]["setting"], each.name.upper())
+            if is_typed and re.search(r"[\"';#]", each.value):
+                config.rejected.append(each)
         elif section == "[databases]":
             databases.append(_split_parameters(each, each.value))
+            if each.value.startswith(("'", '"')):
+                config.rejected.append(each.derive("a database"))
         elif section == "[users]":
-            others.append(each.derive("users"))
+            config.directives.append(each.derive("users"))
     if not source.has_read_file:
         settings, databases = _read_environment(source)
-    config = ProxyConfig(directives=[*settings.values(), *others])
+    config.directives[:0] = settings.values()
     for parameters in databases:
         if host := parameters.get("host"):
             port = parameters["port"].value if "port" in parameters else ""

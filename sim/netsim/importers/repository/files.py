@@ -112,7 +112,8 @@ class Repository:
             self.add_note((path, 0), message("repository.too_large", name=name, size_bytes=limit))
             return None
         self._bytes_left -= len(raw)
-        return SourceFile(path, text.replace("\r\n", "\n"))
+        # Next to line feeds, a lone carriage return is data, as in a command that removes them.
+        return SourceFile(path, text.replace("\r\n" if "\n" in text else "\r", "\n"))
 
     def add_note(self, location: Location, detail: Message, code: str = "unread-file") -> None:
         """Record a note about a file, once. `detail` must not quote the file's contents."""

@@ -8,9 +8,11 @@ stack. A stack with nothing that users call gets no load.
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 
+from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
 from netsim.importers.stack.call_graph import CONFIDENCE_EXPLICIT, StackCall
 from netsim.importers.stack.conventions import (
@@ -33,6 +35,7 @@ from netsim.importers.stack.proxies import list_proxies
 from netsim.importers.stack.request_path import find_auxiliary_services, is_discovering_proxy
 from netsim.importers.stack.service import StackPort, StackService
 from netsim.importers.stack.translate import is_node_local_network
+from netsim.scenario.call_graph import find_reachable
 from netsim.scenario.findings import FINDING_REQUEST_PATH, Finding, make_finding
 from netsim.scenario.programs import DATA_STORE_ROLES
 
@@ -98,8 +101,9 @@ def build_call_tree(stack: Stack, graph: Sequence[StackCall], pending: Collectio
         and stack.list_shared_networks(call.source, call.to)
     ]
     tree = CallTree(_find_entry_points(stack, graph, calls, running), auxiliary=list(auxiliary))
+    by_source = group_by_key((call.source, call) for call in calls)
     for entry_point in tree.entry_points:
-        _add_reachable_calls_to_tree(entry_point.service, calls, tree, [])
+        _add_reachable_calls_to_tree(entry_point.service, by_source, tree, [])
     return tree
 
 
@@ -168,14 +172,12 @@ def _get_common_callees(
 
 
 def _add_reachable_calls_to_tree(
-    name: str, calls: Sequence[StackCall], tree: CallTree, ancestors: list[str]
+    name: str, calls: Mapping[str, Sequence[StackCall]], tree: CallTree, ancestors: list[str]
 ) -> None:
     if name in tree.calls:
         return
     tree.calls[name] = []
-    for call in calls:
-        if call.source != name:
-            continue
+    for call in calls.get(name, ()):
         if call.to in (*ancestors, name):
             tree.cyclic_calls.append(call)
             continue
@@ -252,7 +254,8 @@ def _find_declared_entry_points(
         if read_role(each) == "app" and each.name not in called:
             stated = StackEntryPoint(each.name, None, each.entry.line, "its role is app")
             found_by_name.setdefault(each.name, stated)
-    explicit = [call for call in calls if call.confidence == CONFIDENCE_EXPLICIT]
+    callees = group_by_key((call.source, call.to) for call in calls)
+    explicit = group_by_key((x.source, x.to) for x in calls if x.confidence == CONFIDENCE_EXPLICIT)
     behind: set[str] = set()
     for name in sorted(
         found_by_name, key=lambda n: infer_service_role(stack.services[n]) != "proxy"
@@ -260,9 +263,8 @@ def _find_declared_entry_points(
         if name not in behind:
             # Between two applications, `depends_on` often means that a browser calls both.
             is_front = name in routed or infer_service_role(stack.services[name]) == "proxy"
-            tree = CallTree([])
-            _add_reachable_calls_to_tree(name, calls if is_front else explicit, tree, [])
-            behind |= tree.calls.keys() - {name, *routed}
+            graph = defaultdict(list, callees if is_front else explicit)
+            behind |= find_reachable([name], graph.__getitem__) - {name, *routed}
     return [found_by_name[n] for n in stack.services if n in found_by_name and n not in behind]
 
 

@@ -13,6 +13,7 @@ from dataclasses import replace
 from typing import Any, cast
 
 from netsim.core.formatting import join_with_conjunction
+from netsim.core.grouping import group_by_key
 from netsim.core.units import format_events_per_second, parse_events_per_second, parse_memory
 from netsim.importers.stack.assumed_load import find_sustainable_rate
 from netsim.importers.stack.call_graph import CONFIDENCE_ASSUMED, CONFIDENCE_INFERRED, StackCall
@@ -180,6 +181,7 @@ def _add_services(
     """
     proxies = list_proxies(stack)
     routes = list_split_targets(stack, tree)
+    incoming = group_by_key((call.to, call) for calls in tree.calls.values() for call in calls)
     for name, service in stack.services.items():
         settings = draft.services.setdefault(translator.names[name], {})
         if name in tree.calls:
@@ -187,7 +189,7 @@ def _add_services(
                 draft,
                 translator.names[name],
                 service,
-                _find_typical_cpu_and_memory(stack, tree, name),
+                _find_typical_cpu_and_memory(stack, incoming.get(name, ()), name),
             )
             proxy = proxies.get(name, StackProxy())
             callees = [call.to for call in tree.calls[name] if not call.shared_name]
@@ -286,16 +288,16 @@ def _get_call_cost(stack: Stack, call: StackCall) -> dict[str, Any]:
 
 
 def _find_typical_cpu_and_memory(
-    stack: Stack, tree: CallTree, name: str
+    stack: Stack, incoming: Sequence[StackCall], name: str
 ) -> tuple[dict[str, Any], str]:
     """Return the typical CPU time and memory of the service `name`, from `data/software`.
 
     The second item is a phrase for comments that says what the figures were taken from.
     """
     program = identify_service(stack.services[name])
-    for call in (call for calls in tree.calls.values() for call in calls if call.to == name):
-        cost = _get_call_cost(stack, call) if program.is_stateful else None
-        if cost:
+    for call in incoming:
+        cost = _get_call_cost(stack, call)
+        if cost and program.is_stateful:
             return cost, f"call from {identify_service(stack.services[call.source]).cost_basis}"
     return program.facts["cost"], f"request of {program.cost_basis}"
 

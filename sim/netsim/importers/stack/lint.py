@@ -7,6 +7,7 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
+from netsim.core.grouping import group_by_key
 from netsim.core.harm_levels import HarmLevel
 from netsim.core.messages import message
 from netsim.importers.stack.call_graph import (
@@ -164,6 +165,7 @@ def _collect_findings_of_several_stacks(
             for rule in stack.ignore_rules
             if rule.service is None or stack.origins.get(rule.service) is part
         ]
+        rules.append(IgnoreRule("external-resource"))  # One note covers all stacks.
         if has_default_network(stack):  # One Traefik serves all stacks.
             rules.append(IgnoreRule("traefik-network"))
         own = [*part.findings, *(each for each in findings if each.file in part.files)]
@@ -171,6 +173,7 @@ def _collect_findings_of_several_stacks(
             names = (f"{prefix}_{n}" if n in part.services else n for n in each.subjects)
             collected.append(each.model_copy(update={"subjects": tuple(names)}))
     between = [each for each in calls if stack.origins[each.source] is not stack.origins[each.to]]
+    collected += drop_ignored_findings(_find_external_resources(stack), stack.ignore_rules)
     return [*collected, *_find_unreachable_callees(stack, between)]
 
 
@@ -400,16 +403,18 @@ def _find_swarm_api_clients_on_workers(stack: Stack) -> Iterator[Finding]:
 
 def _find_external_resources(stack: Stack) -> Iterator[Finding]:
     """Find the external networks, configs and secrets that must exist before deployment."""
-    for section in ("networks", "configs", "secrets"):
-        outer = [
-            name
-            for name in stack.resources_by_section[section]
-            if stack.is_external(section, name)
-            if section != "networks" or not is_node_local_network(stack, name)
-        ]
-        if outer:
-            entry = stack.resources_by_section[section][outer[0]]
-            names = [stack.get_external_name(section, name) for name in outer]
-            detail = message("stack.external_resources", kind=section[:-1], names=names)
-            fix = message("stack_fix.create_external", kind=section[:-1], name=names[0])
-            yield make_finding("external-resource", (entry.value.file, entry.line), detail, fix)
+    places = {
+        (section[:-1], part.get_external_name(section, name)): (entry.value.file, entry.line)
+        for section in ("networks", "configs", "secrets")
+        for part in stack.parts.values() or [stack]
+        for name, entry in part.resources_by_section[section].items()
+        if part.is_external(section, name)
+        if section != "networks" or not is_node_local_network(part, name)
+    }
+    if places:
+        kind, name = next(iter(places))
+        by_kind = group_by_key(places.keys()).items()
+        groups = [message("stack.resources", kind=each, names=names) for each, names in by_kind]
+        detail = message("stack.external_resources", groups=groups)
+        fix = message("stack_fix.create_external", kind=kind, name=name)
+        yield make_finding("external-resource", places[kind, name], detail, fix)

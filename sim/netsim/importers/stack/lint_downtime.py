@@ -85,11 +85,12 @@ def find_rolling_update_downtime(stack: Stack) -> Iterator[Finding]:
         for service in stack.list_services_to_check("update-downtime")
         if _get_update_order(service) == "stop-first" and _is_updated_at_once(service)
     ]
+    stopping = {service.name for service in with_downtime}
     without_health_check = [
         service
         for service in stack.list_services_to_check("missing-healthcheck")
         if _get_update_order(service) is not None
-        and service not in with_downtime
+        and service.name not in stopping
         and identify_service(service).role == "app"
         and not service.has_healthcheck
     ]

@@ -9,7 +9,7 @@ from functools import cached_property
 from typing import NamedTuple
 
 from netsim.core.data_files import load_data_table
-from netsim.core.messages import message
+from netsim.core.messages import Message, message
 from netsim.importers.proxies.caddy import read_caddy
 from netsim.importers.proxies.config import Directive, ProxyConfig, Server, Upstream, select
 from netsim.importers.proxies.haproxy import read_haproxy
@@ -34,7 +34,12 @@ from netsim.importers.stack.replica_sets import list_replica_sets
 from netsim.importers.stack.routing_labels import get_routing_labels
 from netsim.importers.stack.scalars import format_scalar
 from netsim.importers.stack.service import StackService
-from netsim.scenario.findings import FINDING_PROXY_CANNOT_START, Finding, make_finding
+from netsim.scenario.findings import (
+    FINDING_PROXY_CANNOT_START,
+    Finding,
+    SourceLocation,
+    make_finding,
+)
 from netsim.scenario.hazards import match_hazard
 from netsim.scenario.programs import list_program_and_ancestors, parse_image_version
 from netsim.scenario.schema.targets import TASKS_DNS_PREFIX
@@ -106,6 +111,11 @@ class StackProxy:
     service_by_alias: dict[str, str] = field(default_factory=dict)
     log_filters: dict[str, Directive] = field(default_factory=dict)
 
+    def reject(self, location: SourceLocation, detail: Message, fix: Message) -> None:
+        """Record a reason why it cannot start."""
+        self.findings.append(make_finding(FINDING_PROXY_CANNOT_START, location, detail, fix))
+        self.can_serve = False
+
     def get_call(self, service: str) -> ProxyCall | None:
         """Return the call that reaches a service, if there is one."""
         return next((call for call in self.calls if service in call.servers), None)
@@ -132,24 +142,8 @@ def list_proxies(stack: Stack) -> dict[str, StackProxy]:
                 config = ProxyConfig(directives=read_nginx(source).directives)
                 proxies[name] = _Linker(stack, name, source, hosts).link(config)
             continue
-        source = _open_source(kind, service)
-        config = read_traefik(source, labels) if kind == "traefik" else _READERS[kind](source)
-        proxies[name] = _Linker(stack, name, source, hosts).link(config)
-        proxy = proxies[name]
-        missing_files = list(_report_missing_files(service, source))
-        proxy.findings += missing_files
-        if not (missing_files or _has_missing_include(config)):
-            proxy.addresses = list_addresses(source, config, service.base_image)
-        if program.name == "static" or (_serves_files(config) and not config.upstreams):
-            proxy.is_complete = source.is_complete and not (
-                missing_files or _has_missing_include(config)
-            )
-        proxy.lists_backends = proxy.is_complete
+        proxies[name] = _read_proxy(stack, service, _open_source(kind, service), labels, hosts)
         if kind == "traefik":
-            proxy.is_complete = False  # It also has providers that netsim does not read.
-            proxy.lists_backends = bool(proxy.calls) and source.is_complete and not missing_files
-            if not missing_files:
-                _check_traefik_startup(service, source, proxy)
             unread = {n: e for n, e in unread.items() if not stack.list_shared_networks(name, n)}
     if unread:
         source = ProxySource("traefik")
@@ -161,8 +155,34 @@ def list_proxies(stack: Stack) -> dict[str, StackProxy]:
     return proxies
 
 
-def _serves_files(config: ProxyConfig) -> bool:
-    return bool(select(config.directives, "root", "alias", "try_files", "file_server"))
+def _read_proxy(
+    stack: Stack,
+    service: StackService,
+    source: ProxySource,
+    labels: Mapping[str, Sequence[Directive]],
+    hosts: HostResolver,
+) -> StackProxy:
+    is_traefik = source.program == "traefik"
+    config = read_traefik(source, labels) if is_traefik else _READERS[source.program](source)
+    proxy = _Linker(stack, service.name, source, hosts).link(config)
+    missing_files = list(_report_missing_files(service, source))
+    proxy.findings += missing_files
+    for each in config.rejected:
+        detail = message("stack.rejected_value", service=service.name, setting=each.name)
+        proxy.reject(each.location, detail, message("stack_fix.plain_value"))
+    has_all_files = not (missing_files or _has_missing_include(config))
+    if has_all_files:
+        proxy.addresses = list_addresses(source, config, service.base_image)
+    serves_files = select(config.directives, "root", "alias", "try_files", "file_server")
+    if identify_service(service).name == "static" or (serves_files and not config.upstreams):
+        proxy.is_complete = source.is_complete and has_all_files
+    proxy.lists_backends = proxy.is_complete
+    if is_traefik:
+        proxy.is_complete = False  # It also has providers that netsim does not read.
+        proxy.lists_backends = bool(proxy.calls) and source.is_complete and not missing_files
+        if not missing_files:
+            _check_traefik_startup(service, source, proxy)
+    return proxy
 
 
 def _has_missing_include(config: ProxyConfig) -> bool:
@@ -177,11 +197,7 @@ def _check_traefik_startup(service: StackService, source: ProxySource, proxy: St
         option, rule = rejected
         name = ".".join(option.name.split(".")[:3])
         detail = message("stack.rejected_option", service=service.name, option=name)
-        fix = message("stack_fix.replace_option", rule=rule)
-        proxy.findings.append(
-            make_finding(FINDING_PROXY_CANNOT_START, option.location, detail, fix)
-        )
-        proxy.can_serve = False
+        proxy.reject(option.location, detail, message("stack_fix.replace_option", rule=rule))
     check = service.healthcheck
     if not (check and service.has_healthcheck):
         return

@@ -143,6 +143,8 @@ shared_client_limit: >-
   share the limit.
 rejected_option: >-
   {{ service }} exits at once, because its version of Traefik rejects the option {{ option }}. It serves nothing.
+rejected_value: >-
+  {{ service }} exits at once, because PgBouncer takes the quotes or the comment in the line for {{ setting }} as a part of the value.
 no_ping: >-
   {{ service }} never becomes healthy, because its health check needs Traefik's ping option. Swarm
   keeps replacing its tasks.
@@ -178,9 +180,8 @@ socket_on_worker: >-
 relative_bind_mount: >-
   A task of {{ services | listed("or", limit=3) }} fails on a node that lacks its bind mounts, such as
   {{ source }}. docker stack does not copy them.
-external_resources: >-
-  The external {{ kind }}{{ "s" if names | length > 1 }} {{ names | listed(limit=3) }} must exist
-  before you deploy.
+resources: '{{ kind }}{{ "s" if names | length > 1 }} {{ names | listed(limit=6) }}'
+external_resources: 'The external {{ groups | join(", and the ") }} must exist before you deploy.'
 
 # Scenarios that include a stack file.
 not_in_stack: "The scenario defines the service {{ service }}, which is not in the stack file."

@@ -99,6 +99,7 @@ replace_option: >-
   {{ {"swarm_mode": "Use --providers.swarm instead of the docker provider's swarm mode, and put the labels under deploy.",
       "swarm_provider": "Use Traefik 3, or --providers.docker.swarmMode=true.",
      }.get(rule, "Follow Traefik's migration guide, or use an image of the version that the option is for.") }}
+plain_value: "Remove the quotes, and put a comment on a separate line."
 enable_ping: >-
   Enable ping in Traefik's configuration. If that is done with flags, also add --ping to "traefik healthcheck".
 correct_path: >-

@@ -217,6 +217,9 @@ def _describe_thresholds(result: ResultData) -> Verdict:
     if result.status == "estimate":
         return _describe_risks(result)
     verdict = _describe_checks(result)
+    for check in _list_deciding_thresholds(result):
+        if check.kind == "input" and check.reason:  # No assumption or count matters then.
+            return verdict._replace(sentence=render(check.reason))
     if assumed := name_assumed(result.summary):
         return verdict._replace(
             sentence=f"Given {assumed}, {verdict.sentence[:1].lower()}{verdict.sentence[1:]}"
@@ -286,8 +289,6 @@ def _name_deciding_threshold(result: ResultData) -> str:
         return ""
     worst = deciding[0]
     lead = ", such as" if deciding[1:] else ":"
-    if worst.kind == "input" and worst.reason:
-        return f": {render(worst.reason).partition('. ')[0].removesuffix('.')}"
     if worst.value is None and worst.implicit:
         condition = render(worst.implicit).replace('"', "")
         return f'{lead} "{condition}"'
