@@ -354,9 +354,10 @@ class SwarmStore:
 
     def has_stopping_tasks(self, service: StoredService) -> bool:
         """Return whether any task of a service is being shut down on a node that is Ready."""
+        running = TaskState.RUNNING  # Reading an enum's member takes longer than the test.
         return any(
-            task.desired_state > TaskState.RUNNING
-            and TaskState.ASSIGNED <= task.state <= TaskState.RUNNING
+            task.desired_state > running
+            and TaskState.ASSIGNED <= task.state <= running
             and task.node is not None
             and self.nodes[task.node].state == "ready"
             for task in service.tasks

@@ -310,8 +310,10 @@ class MissingTaskCauseTracker(SwarmComponent):
         SwarmKit does not move the tasks of jobs. Returns None if the service is not a job or has no
         such tasks.
         """
+        if not service.spec.is_job:
+            return None
         stalled = {t.node for t in service.tasks if t.is_runnable and self._is_on_down_node(t)}
-        if not service.spec.is_job or not stalled:
+        if not stalled:
             return None
         names = [name for node, name in enumerate(self.underlay.names) if node in stalled]
         reason = message("cause.job_node_down", nodes=names)

@@ -89,6 +89,7 @@ class TaskHistory:
         self._steals: dict[str, list[tuple[int, float]]] = defaultdict(lambda: [(-NEVER, 0.0)])
         self._tasks_by_endpoint: dict[str, list[str]] = defaultdict(list)
         self._indexed_count = 0
+        self._starting: list[str] = []  # The new tasks that had not listened at the last look.
         self._latest_by_subject: dict[str, tuple[CommandKind, int]] = {}
         # A fault's current delay by task, and until when requests can still be in an earlier one.
         self._delays_ps: dict[str, int] = {}
@@ -106,9 +107,11 @@ class TaskHistory:
         Those of a job or a crash loop do not count, because one of them nearly always has.
         """
         specs = self._topology.scenario.services
-        lives = self.lives.items()
-        starting = (name for name, life in lives if life.listening_ps == life.stopped_ps == NEVER)
-        services = (specs.get(name.partition(".")[0]) for name in starting)
+        lives = self.lives
+        self._starting = [
+            x for x in self._starting if lives[x].listening_ps == lives[x].stopped_ps == NEVER
+        ]
+        services = (specs.get(name.partition(".")[0]) for name in self._starting)
         return any(not (spec and spec.exits_by_itself) for spec in services)
 
     def iter_news(self, command: DataPlaneCommand) -> Iterator[DataPlaneCommand]:
@@ -144,6 +147,7 @@ class TaskHistory:
             case CommandKind.TASK_CREATED:
                 has_check = command.task and getattr(command.task.spec, "enabled_healthcheck", None)
                 lives[name] = TaskLife(NEVER, NEVER if has_check else now_ps)
+                self._starting.append(name)
             case CommandKind.TASK_LISTENING if lives[name].stopped_ps == NEVER:
                 lives[name].listening_ps = now_ps
             case CommandKind.TASK_RESTARTED:
