@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from netsim.analysis.compare import run as analysis
 from netsim.analysis.compare.result import ComparisonData
 from netsim.analysis.compare.run import ComparisonInput
+from netsim.analysis.compare.run_options import RunOptions
 from netsim.analysis.experiment.runner import Execution
 from netsim.analysis.progress import ProgressCallbacks
 from netsim.api.json_document import JsonDocument
@@ -75,11 +76,11 @@ def compare(
             overrides, thresholds, seed and effort.
         seed: The random seed for the sides that are simulated.
         runs: The exact number of runs for the sides that are simulated.
-        engine: The simulation engine, as for `netsim.run`.
+        engine: As for `netsim.run`.
         effort: As for `netsim.run`. With "verdict", the maximum load and the failure matrix are
             not compared.
-        execution: The number of threads or a Dask address. This does not affect the results.
-        progress: Functions that receive progress updates.
+        execution: As for `netsim.run`.
+        progress: As for `netsim.run`.
 
     Returns:
         The comparison.
@@ -95,18 +96,9 @@ def compare(
         >>> netsim.compare(file, file, runs=2).regressions
         []
     """
+    settings = RunOptions(seed, runs, engine, effort, execution, progress)
     return Comparison.wrap(
         analysis.compare(
-            a,
-            b,
-            overrides=overrides,
-            shared_overrides=shared_overrides,
-            like=like,
-            seed=seed,
-            runs=runs,
-            engine=engine,
-            effort=effort,
-            execution=execution,
-            progress=progress,
+            a, b, settings, overrides=overrides, shared_overrides=shared_overrides, like=like
         )
     )

@@ -8,6 +8,7 @@ from html import escape
 
 from netsim.analysis.compare import option_run
 from netsim.analysis.compare.option_result import OptionComparisonData
+from netsim.analysis.compare.run_options import RunOptions
 from netsim.analysis.experiment.runner import Execution
 from netsim.analysis.loading import InputFiles
 from netsim.analysis.progress import ProgressCallbacks
@@ -51,10 +52,10 @@ def compare_options(
         overrides: Changes that apply with and without the options, as for `netsim.load`.
         seed: The random seed.
         runs: The number of runs of each variant. By default, the scenario's, but at least four.
-        engine: The simulation engine, as for `netsim.run`.
+        engine: As for `netsim.run`.
         effort: As for `netsim.run`. "verdict" leaves out the max load and the crash of a node.
-        execution: The number of threads or a Dask address. This does not affect the results.
-        progress: Functions that receive progress updates.
+        execution: As for `netsim.run`.
+        progress: As for `netsim.run`.
 
     Returns:
         What each option changes, or why it cannot apply.
@@ -70,16 +71,6 @@ def compare_options(
         >>> comparison.options[0].network_cpu_change_s.low > 0
         True
     """
-    return OptionComparison.wrap(
-        option_run.compare_options(
-            path,
-            options,
-            overrides=Overrides.coerce(overrides),
-            seed=seed,
-            runs=runs,
-            engine=engine,
-            effort=effort,
-            execution=execution or Execution(),
-            progress=progress or ProgressCallbacks(),
-        )
-    )
+    settings = RunOptions(seed, runs, engine, effort, execution, progress)
+    data = option_run.compare_options(path, options, settings, Overrides.coerce(overrides))
+    return OptionComparison.wrap(data)

@@ -69,7 +69,7 @@ def fix(
         overrides: Values to change in the file, as for `netsim.load`. They are not part of the
             patch. Use `Overrides(load=3)` for three times the load.
         seed: The random seed of the search. Defaults to the scenario's seed.
-        execution: The number of threads, or a Dask address. This does not affect the results.
+        execution: The number of processes, or a Dask address. This does not affect the results.
         progress: Only `on_compile` is called.
         on_step: Receives a line of text whenever the search moves on.
 

@@ -49,7 +49,7 @@ def run(
         events: Only these rows of the matrix, at the full load, such as "zone=*" or "update=web".
         baseline: An earlier result, or its path, for thresholds that are relative to a baseline.
         stopping: A rule that adds runs until a target precision is reached, and a time limit.
-        execution: The number of threads or a Dask address. By default, all cores are used.
+        execution: The number of processes or a Dask address. By default, all cores are used.
             This does not affect the results.
         progress: Functions that receive progress updates.
 

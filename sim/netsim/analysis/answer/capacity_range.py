@@ -18,7 +18,8 @@ from netsim.results.schema.summary import CapacityRange
 
 #: One trial confirms each end of the range.
 USUAL_TRIALS = 2
-#: A smaller ratio between the fastest and the slowest kernel is within the interval of a search.
+#: The least ratio of the max loads on the fastest and the slowest kernel that widens the range. A
+#: search's own interval spans a ratio of about 1.1 to 1.2, so calibrating could not narrow less.
 MIN_KERNEL_SPREAD = 1.25
 
 

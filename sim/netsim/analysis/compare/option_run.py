@@ -11,6 +11,7 @@ from typing import Any
 
 from netsim.analysis.compare.option_result import FailoverChange, OptionComparisonData, OptionEffect
 from netsim.analysis.compare.options import Plan, list_balanced_services, plan_option
+from netsim.analysis.compare.run_options import RunOptions
 from netsim.analysis.experiment.effort import get_effort
 from netsim.analysis.experiment.models import (
     describe_first_exceeded_hard_limit,
@@ -43,20 +44,22 @@ from netsim.scenario.overrides import Overrides, to_yaml_text
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.writing import iter_changed_values
 
-#: Fewer pairs would have a much wider interval.
+#: The 95% interval of a difference is 1.6 standard deviations wide on each side with four pairs,
+#: against 2.5 with three and 1.2 with five (Student's t).
 DEFAULT_RUNS = 4
-#: Beyond this change of the max load, another resource may set it, so a search checks it.
+#: The utilization law assumes that the limit stays where it is. That is safe for a change which is
+#: smaller than the interval of a search, about 5% on each side. A larger one gets its own search.
 MAX_UNCHECKED_CHANGE = 0.05
+#: Each latency is a column. With a third, the table would not fit into 100 characters.
 MAX_LATENCIES = 2
 
 
 class _Variant:
     """The simulations of the scenario with one option, or without any."""
 
-    def __init__(self, model: Model, settings: dict[str, Any], effort: str) -> None:
+    def __init__(self, model: Model, options: RunOptions) -> None:
         self.model = model
-        self._settings = settings
-        self._effort = effort
+        self._options = options
         self._rows: dict[str, FailureImpact | None] = {}
         self.result, metrics = self._simulate(effort="verdict", failure_matrix=False)
         assert metrics is not None
@@ -65,7 +68,7 @@ class _Variant:
 
     def _simulate(self, **options: Any) -> tuple[ResultData, RunMetrics | None]:
         result, metrics = run_with_metrics(
-            self.model, tries_changes=False, **self._settings | options
+            self.model, tries_changes=False, **vars(self._options) | options
         )
         if result.interrupted:
             raise Interrupted
@@ -74,9 +77,9 @@ class _Variant:
     @cached_property
     def capacity(self) -> Capacity | None:
         """The result of a search for the max load."""
-        if self._effort == "verdict":
+        if self._options.effort == "verdict":
             return None
-        return self._simulate(effort=self._effort, failure_matrix=False)[0].summary.capacity
+        return self._simulate(failure_matrix=False)[0].summary.capacity
 
     def simulate_crash(self, node: str) -> FailureImpact | None:
         """Return the row of the failure matrix for a node."""
@@ -100,31 +103,28 @@ class _Variant:
 
 @collect_missing_parts()
 def compare_options(
-    files: InputFiles,
-    options: Sequence[str],
-    *,
-    overrides: Overrides,
-    runs: int | None = None,
-    effort: str | None = None,
-    execution: Execution,
-    progress: ProgressCallbacks,
-    **settings: Any,
+    files: InputFiles, options: Sequence[str], settings: RunOptions, overrides: Overrides
 ) -> OptionComparisonData:
     """Compare a scenario with some variants. `netsim.compare_options` documents the arguments."""
     model = build_model(load(files, overrides))
     scenario = model.scenario
     if not scenario.load:
         raise EngineError('--try compares requests, but the scenario has no "load"')
-    effort = get_effort(effort).level
+    effort = get_effort(settings.effort).level
     plans = {name: plan_option(name, model) for name in options}
     models = {name: _build_variant(files, overrides, model, x) for name, x in plans.items()}
-    settings["runs"] = runs or max(scenario.runs, DEFAULT_RUNS)
-    # Each variant reuses its own runs for the search and the crash, which is no news.
-    settings["execution"] = replace(execution, on_reuse=None)
-    settings["progress"] = ProgressCallbacks(on_compile=progress.on_compile)
+    progress = settings.progress or ProgressCallbacks()
+    settings = replace(
+        settings,
+        runs=settings.runs or max(scenario.runs, DEFAULT_RUNS),
+        effort=effort,
+        # Each variant reuses its own runs for the search and the crash, which is no news.
+        execution=replace(settings.execution or Execution(), on_reuse=None),
+        progress=ProgressCallbacks(on_compile=progress.on_compile),
+    )
     report = progress.on_progress or (lambda _: None)
     report(0.0)
-    today = _Variant(model, settings, effort)
+    today = _Variant(model, settings)
     workloads = today.result.workload_metrics
     workload = max(workloads, key=lambda name: workloads[name].sent)
     latencies = _choose_latencies(today, workload)
@@ -135,7 +135,7 @@ def compare_options(
         if isinstance(changed, Message):
             effects.append(OptionEffect(name=name, reason=changed))
         elif isinstance(plan, Overrides):
-            variant = _Variant(changed, settings, effort)
+            variant = _Variant(changed, settings)
             effect = _measure_effect(name, plan, today, variant, workload, latencies)
             failover = None if effort == "verdict" else _compare_crashes(today, variant, workload)
             effects.append(effect.model_copy(update={"failover": failover}))

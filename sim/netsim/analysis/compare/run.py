@@ -12,7 +12,7 @@ import math
 import os
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Any
 
 from netsim.analysis.compare.alignment import align, find_renames, is_same_system
@@ -29,11 +29,10 @@ from netsim.analysis.compare.row_diff import (
     lacks_figures,
     list_row_changes,
 )
+from netsim.analysis.compare.run_options import RunOptions
 from netsim.analysis.compare.side import Side
 from netsim.analysis.experiment.replay import read_overrides
-from netsim.analysis.experiment.runner import Execution
 from netsim.analysis.loading import InputFiles, list_input_files, load
-from netsim.analysis.progress import ProgressCallbacks
 from netsim.analysis.run import open_run
 from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL
 from netsim.core.errors import EngineError, Interrupted, ResultError
@@ -57,14 +56,9 @@ RUNS_BY_ROUND = ((5, MIN_RUNS_FOR_T_INTERVAL), (10, 5), (20, 10))
 def compare(
     a: ComparisonInput,
     b: ComparisonInput,
+    options: RunOptions,
     *,
     overrides: Mapping[str, object] | Overrides | None,
-    seed: int | None,
-    runs: int | None,
-    engine: str,
-    effort: str | None,
-    execution: Execution | None,
-    progress: ProgressCallbacks | None,
     shared_overrides: Overrides | None = None,
     like: ResultData | str | os.PathLike[str] | None = None,
 ) -> ComparisonData:
@@ -74,20 +68,20 @@ def compare(
     name_b = " ".join([_get_input_name(b), *changes.describe()])
     template = load_result(like) if isinstance(like, str | os.PathLike) else like
     first, second = _load_inputs(a, b, shared_overrides or Overrides(), changes, template)
-    options = _RunOptions(seed, runs, engine, effort, execution, progress or ProgressCallbacks())
     with ExitStack() as stack:
         # One Ctrl-C must stop both sides.
         stack.enter_context(stop_simulations_on_event(stack.enter_context(catch_first_ctrl_c())))
         if isinstance(first, Scenario) and isinstance(second, Scenario):
             first, second = align(first, second)
             if is_same_system(first, second):
-                options = replace(options, seed=first.seed if seed is None and not like else seed)
-                side = options.open(stack, second, template, (0, 1))
+                if options.seed is None and not like:
+                    options = replace(options, seed=first.seed)
+                side = _open_side(options, stack, second, template, (0, 1))
                 return _compare_with_itself(side, find_renames(first, second), (name_a, name_b))
         if isinstance(first, ResultData) and isinstance(second, ResultData):
             return _compare_saved(first, second, (name_a, name_b))
         sides = _open_sides(stack, (first, second), options, template)
-        gate = _Gate(sides, (name_a, name_b), may_add_own_runs=runs is None)
+        gate = _Gate(sides, (name_a, name_b), may_add_own_runs=options.runs is None)
         try:
             gate.add_runs()
         except Interrupted:
@@ -110,45 +104,25 @@ def _compare_saved(a: ResultData, b: ResultData, names: tuple[str, str]) -> Comp
     return comparison
 
 
-@dataclass(frozen=True)
-class _RunOptions:
-    """The arguments of `netsim.compare` that say how a side is simulated."""
+def _open_side(
+    options: RunOptions,
+    stack: ExitStack,
+    scenario: Scenario,
+    template: ResultData | None,
+    position: tuple[int, int],
+) -> Side:
+    """Simulate one side, and keep its run open for as long as `stack` is.
 
-    seed: int | None
-    runs: int | None
-    engine: str
-    effort: str | None
-    execution: Execution | None
-    progress: ProgressCallbacks
-
-    def open(
-        self,
-        stack: ExitStack,
-        scenario: Scenario,
-        template: ResultData | None,
-        position: tuple[int, int],
-    ) -> Side:
-        """Simulate one side, and keep its run open for as long as `stack` is.
-
-        The seed, run count, engine and effort of `template` are the defaults. `position` has the
-        number of scenarios that are simulated before this one, and in all.
-        """
-        given: dict[str, Any] = {"seed": self.seed, "runs": self.runs, "effort": self.effort}
-        options: dict[str, Any] = {"engine": self.engine}
-        if template:
-            options = _read_options(template)
-            if self.engine != "auto" or not scenario.workloads:
-                options["engine"] = self.engine
-        options |= {key: value for key, value in given.items() if value is not None}
-        done, total = position
-        report = self.progress.on_progress
-        progress = ProgressCallbacks(
-            on_progress=report and (lambda fraction: report((done + fraction) / total)),
-            on_compile=self.progress.on_compile,
-        )
-        options |= {"execution": self.execution, "progress": progress, "tries_changes": False}
-        run = stack.enter_context(open_run(scenario, **options))
-        return Side(run.run_steps(), run)
+    The seed, run count, engine and effort of `template` are the defaults. `position` has the number
+    of scenarios that are simulated before this one, and in all.
+    """
+    settings = _read_options(template) if template else {}
+    given = {key: value for key, value in vars(options).items() if value is not None}
+    if template and options.engine == "auto" and scenario.workloads:
+        del given["engine"]
+    settings |= given | {"progress": options.report_part(*position), "tries_changes": False}
+    run = stack.enter_context(open_run(scenario, **settings))
+    return Side(run.run_steps(), run)
 
 
 def _read_options(result: ResultData) -> dict[str, Any]:
@@ -162,7 +136,7 @@ def _read_options(result: ResultData) -> dict[str, Any]:
 def _open_sides(
     stack: ExitStack,
     inputs: Sequence[ResultData | Scenario],
-    options: _RunOptions,
+    options: RunOptions,
     template: ResultData | None,
 ) -> tuple[Side, Side]:
     """Simulate the sides that are scenarios, with the options of the first result that is known."""
@@ -174,7 +148,7 @@ def _open_sides(
             sides.append(Side(each))
             continue
         position = sum(side.run is not None for side in sides), len(inputs) - len(saved)
-        sides.append(options.open(stack, each, template, position))
+        sides.append(_open_side(options, stack, each, template, position))
         template = template or sides[-1].result
     return sides[0], sides[1]
 
