@@ -8,7 +8,7 @@ import netsim
 from netsim.analysis.loading import loads
 from netsim.core.stats.queueing import compute_mean_slowdown
 from netsim.report.presentation.sizing import describe_sizing
-from netsim.results.schema.sizing import Sizing
+from netsim.results.schema.sizing import GroupSizing, Shortage, Sizing
 
 SCENARIO = """netsim: 1
 duration: 4s
@@ -132,6 +132,23 @@ def test_busy_workers_do_not_explain_the_managers(availability: str) -> None:
     managers, workers = sizing.groups["manager"], sizing.groups["worker"]
     assert (workers.is_short, workers.shortage.subject) == (True, "worker")
     assert (managers.needed, managers.shortage.kind) == (3, "quorum")
+
+
+@pytest.mark.slow
+def test_simulated_crashes_overrule_a_calculated_shortage() -> None:
+    result = netsim.run(loads(SCENARIO % DEFAULTS), runs=1, effort="verdict", events=["node=*"])
+    sizing = result.summary.sizing
+    shortage = Shortage(kind="cpu", subject="worker")
+    short = GroupSizing(count=12, needed=12, cpu=1.03, shortage=shortage, is_short=True)
+    summary = result.summary.with_sizing(sizing.model_copy(update={"groups": {"worker": short}}))
+
+    def describe(**update: object) -> tuple[str, str]:
+        changed = result.model_copy(update={"summary": summary.model_copy(update=update)})
+        row = describe_sizing(changed).rows[0]
+        return row.needed, row.cpu
+
+    assert describe(failure_matrix=()) == ("-", "103%")
+    assert describe() == ("12", "-")
 
 
 @pytest.mark.slow

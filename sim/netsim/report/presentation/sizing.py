@@ -12,6 +12,7 @@ from netsim.core.portability import quote_arguments
 from netsim.core.prices import format_monthly_cost
 from netsim.report.presentation.view import SizingRow, SizingView
 from netsim.results.result import ResultData
+from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.sizing import GroupSizing, Sizing
 
 MAX_NAMED_SAVINGS = 3
@@ -22,6 +23,7 @@ _CONDITION_BY_TOLERANCE = {
 }
 _OPTIONS_BY_TOLERANCE = {"zone": ["--zone-down"], "node": ["--n-plus", "1"], "none": []}
 _CAVEAT = "With fewer nodes, a crash hits more requests. Simulate it before you remove a node:"
+_SURVIVED_REASON = "a failure may leave no reserve even now, but none has missed a threshold"
 _CLAUSE_BY_SHORTAGE = {
     "cpu": "the CPUs of {} nodes would be too busy",
     "latency": "{} would miss its latency threshold",
@@ -44,8 +46,10 @@ def describe_sizing(result: ResultData) -> SizingView | None:
     if sizing.accepted:
         names = join_with_conjunction(sizing.accepted, limit=6)
         note += f" The loss of {names} is accepted, because no number of nodes prevents it."
-    rows = (row for row in result.summary.failure_matrix if row.kind == sizing.tolerance)
-    is_fragile = any(row.method != "screened" and row.has_lasting_errors for row in rows)
+    rows = [x for x in result.summary.failure_matrix if x.kind in ("node", sizing.tolerance)]
+    largest = [row for row in rows if row.kind == sizing.tolerance]
+    is_fragile = any(row.method != "screened" and row.has_lasting_errors for row in largest)
+    has_survived = bool(largest) and all(map(_holds_afterward, rows))
     headline = _write_headline(result, sizing, spare)
     if spare and is_fragile:
         headline = (
@@ -56,10 +60,15 @@ def describe_sizing(result: ResultData) -> SizingView | None:
     return SizingView(
         headline=headline,
         scope=f"calculated, {_CONDITION_BY_TOLERANCE[sizing.tolerance]}",
-        rows=[_describe_group(name, each) for name, each in groups],
+        rows=[_describe_group(name, each, has_survived=has_survived) for name, each in groups],
         note=f"{note} {_CAVEAT}" if spare else note,
         commands=[_format_command(result, sizing, name) for name in spare],
     )
+
+
+def _holds_afterward(row: FailureImpact) -> bool:
+    """Return whether a run at the full load has missed no check after the failure."""
+    return bool(row.thresholds) and all(check.status != "fail" for check in row.thresholds)
 
 
 def _write_headline(result: ResultData, sizing: Sizing, spare: list[str]) -> str:
@@ -78,7 +87,17 @@ def _write_headline(result: ResultData, sizing: Sizing, spare: list[str]) -> str
     return f"{'. Or instead, '.join(parts)}."
 
 
-def _describe_group(name: str, group: GroupSizing) -> SizingRow:
+def _describe_group(name: str, group: GroupSizing, *, has_survived: bool) -> SizingRow:
+    is_overload = group.shortage and group.shortage.kind in ("cpu", "latency", "task", "network")
+    if group.is_short and is_overload and has_survived:  # A run overrules the calculation.
+        return SizingRow(
+            group=name,
+            nodes=group.count,
+            needed=f"{group.count:,}",
+            spare=0,
+            cpu=MISSING_VALUE_TEXT,
+            reason=_SURVIVED_REASON,
+        )
     reason = "none would be left"
     if group.shortage:
         clause = _CLAUSE_BY_SHORTAGE[group.shortage.kind].format(group.shortage.subject)
