@@ -157,3 +157,32 @@ def test_managers_without_tasks_can_go_while_the_workers_are_busy() -> None:
 
     assert sizing.groups["worker"].is_short
     assert sizing.spare_nodes == {"manager": 2, "worker": 0}
+
+
+PRICED = """
+netsim: 1
+duration: 10s
+nodes:
+  manager: {role: manager, count: 3, availability: drain}
+  edge: {count: 2, labels: {tier: edge}}
+  worker: {count: 6, labels: {tier: app}, price: 50 EUR/month}
+outside: {load_balancer: {nodes: edge, healthcheck: {interval: %s}}}
+services:
+  web:
+    replicas: 12
+    ports: ["80:80"]
+    placement: {constraints: [node.labels.tier == app]}
+    work: {cpu: 1ms}
+load: {users: {from: outside, to: "web:80", rate: 50/s, connection: new, timeout: 1s}}
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("interval", "confirmed"), [("20s", "worker"), ("200ms", None)])
+def test_saving_is_proposed_only_if_the_worst_failure_gets_no_worse(interval, confirmed) -> None:
+    """With a slow load balancer, the crash of an edge node costs more than that of any worker."""
+    result = netsim.run(loads(PRICED % interval), effort="quick")
+
+    assert result.summary.spare_nodes["worker"] == 4
+    assert result.summary.sizing.confirmed == confirmed
+    assert bool(describe_sizing(result).saving) == bool(confirmed)

@@ -6,7 +6,7 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
-from netsim.analysis.plan.variants import resize_group
+from netsim.analysis.recommend.node_counts import resize_group
 from netsim.network.build import build_model
 from tests.helpers import simulate_with_log
 

@@ -8,7 +8,6 @@ import time
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
-from functools import cached_property
 from typing import Any
 
 from netsim.analysis.answer.capacity_range import CAPACITY_RANGE
@@ -43,8 +42,6 @@ from netsim.results.io import load_result
 from netsim.results.records.run_record import RunRecord
 from netsim.results.result import ResultData
 from netsim.results.schema.manifest import RunCommand, Totals
-from netsim.results.schema.sizing import Sizing
-from netsim.results.sizing import size_node_groups
 from netsim.results.thresholds.evaluate import check_threshold_resources
 from netsim.scenario.assumptions import Unknown
 from netsim.scenario.schema.root import Scenario
@@ -233,12 +230,6 @@ class OpenRun:
             self._own_result = build_result(metrics, [], self.answer.runner.engine, wall_s)
         return self._own_result
 
-    @cached_property
-    def _sizing(self) -> Sizing | None:
-        metrics = self.answer.original.metrics
-        checks = [check for evidence in self.answer.verdict for check in evidence.checks]
-        return size_node_groups(metrics, checks) if metrics else None
-
     def build_incomplete(self, step: Step = THRESHOLDS) -> ResultData:
         """Return the result after Ctrl-C during a step.
 
@@ -280,7 +271,7 @@ class OpenRun:
         original = answer.original
         assert original.metrics is not None
         result = self.finish_own_runs()
-        summary = answer.build_summary().with_sizing(self._sizing)
+        summary = answer.build_summary().with_sizing(self.answer.sizing, answer.confirmed_saving)
         warnings = [interruption] if interruption else []
         warnings += result.warnings
         if original.longer:

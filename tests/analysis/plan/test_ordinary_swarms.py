@@ -9,7 +9,7 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
-from netsim.analysis.plan.variants import add_nodes, remove_nodes
+from netsim.analysis.recommend.node_counts import add_nodes, remove_nodes
 from netsim.api.plan import Plan
 from netsim.scenario.node_removal import choose_nodes_to_remove
 

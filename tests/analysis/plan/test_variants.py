@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from netsim.analysis.loading import loads
-from netsim.analysis.plan.variants import remove_nodes, resize_group
+from netsim.analysis.recommend.node_counts import remove_nodes, resize_group
 from netsim.network.build import build_model
 from netsim.network.model.problems import ModelError
 from netsim.scenario.node_removal import choose_nodes_to_remove

@@ -17,6 +17,7 @@ from netsim.analysis.answer.other_values import OTHER_VALUES
 from netsim.analysis.answer.possible_problems import POSSIBLE_PROBLEMS
 from netsim.analysis.answer.present_problems import FINAL_STATE, PRESENT_PROBLEMS
 from netsim.analysis.answer.redundancy import REDUNDANCY
+from netsim.analysis.answer.saving import SAVING
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.answer.thresholds import MATRIX_THRESHOLDS, THRESHOLDS
@@ -43,6 +44,7 @@ STEPS = (
     PRESENT_PROBLEMS,
     OTHER_VALUES,
     POSSIBLE_PROBLEMS,
+    SAVING,
 )
 #: The steps that give the failure matrix, without a recommendation.
 MATRIX_STEPS = (MATRIX_THRESHOLDS, NODE_LOSS, FIGURES)
@@ -69,7 +71,7 @@ def select_steps(
     if effort.level == "verdict":
         wanted = {THRESHOLDS, GUESSES, MATRIX_THRESHOLDS, REDUNDANCY}
     if not tries_changes:
-        wanted -= {PRESENT_PROBLEMS, OTHER_VALUES, POSSIBLE_PROBLEMS}
+        wanted -= {PRESENT_PROBLEMS, OTHER_VALUES, POSSIBLE_PROBLEMS, SAVING}
     if failure_matrix is True:
         wanted |= set(MATRIX_STEPS)
     if failure_matrix is False:

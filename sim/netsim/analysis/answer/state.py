@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 
 from netsim.analysis.answer.defaults.table import DefaultUse, describe_uses, find_in_matrix
 from netsim.analysis.experiment.effort import Effort
@@ -18,8 +19,10 @@ from netsim.analysis.recommend.load import CapacityLimit
 from netsim.core.cause import Cause
 from netsim.core.missing_parts import contain_errors
 from netsim.results.schema.failure_matrix import FailureImpact
+from netsim.results.schema.sizing import Sizing
 from netsim.results.schema.summary import Recommendation, StepName, Summary
 from netsim.results.schema.thresholds import ThresholdResult
+from netsim.results.sizing import size_node_groups
 from netsim.simulation.runner.work import RunSize
 
 
@@ -43,6 +46,7 @@ class Answer:
         matrix: The failure matrix, once its cases have been screened.
         rows_by_service: Its rows for the loss of a node, unless that is simulated.
         redundancy_checks: The thresholds on the redundancy that are decided.
+        confirmed_saving: The node group whose spare nodes can go, as a simulation has shown.
     """
 
     runner: Runner
@@ -60,6 +64,7 @@ class Answer:
     matrix: FailureMatrix | None = None
     rows_by_service: list[FailureImpact] = field(default_factory=list)
     redundancy_checks: list[ThresholdResult] = field(default_factory=list)
+    confirmed_saving: str | None = None
 
     @property
     def effort(self) -> Effort:
@@ -70,6 +75,13 @@ class Answer:
     def original(self) -> Evidence:
         """The evidence of the scenario's own runs."""
         return self.verdict[0]
+
+    @cached_property
+    def sizing(self) -> Sizing | None:
+        """The nodes that each group needs, by calculation from the verdict."""
+        metrics = self.original.metrics
+        checks = [check for evidence in self.verdict for check in evidence.checks]
+        return size_node_groups(metrics, checks) if metrics else None
 
     @property
     def simulates_nodes(self) -> bool:

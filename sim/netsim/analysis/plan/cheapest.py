@@ -26,9 +26,9 @@ from typing import Any
 from netsim.analysis.experiment.models import describe_invalid_scenario
 from netsim.analysis.plan.catalog import MachineType
 from netsim.analysis.plan.result import PlanCandidate, PlanPoint
-from netsim.analysis.plan.variants import lacks_nodes, resize_group
 from netsim.analysis.recommend.goals import NPlus
 from netsim.analysis.recommend.memory_budget import compute_memory_shortages
+from netsim.analysis.recommend.node_counts import lacks_nodes, resize_group
 from netsim.core.messages import Message, message
 from netsim.core.prices import HOURS_PER_MONTH
 from netsim.network.build import build_model

@@ -33,7 +33,6 @@ from netsim.analysis.experiment.judging import reject
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import LOAD, POINT, Stopping, StoppingRule
 from netsim.analysis.plan.result import PlanPoint, PlanStatus, PlanSummary
-from netsim.analysis.plan.variants import resize_group
 from netsim.analysis.recommend.goals import (
     NPlus,
     explain_outcome,
@@ -44,6 +43,7 @@ from netsim.analysis.recommend.goals import (
     verify,
     verify_matrix,
 )
+from netsim.analysis.recommend.node_counts import resize_group
 from netsim.analysis.recommend.violations import Violations
 from netsim.analysis.result_base import get_hostnames
 from netsim.core.cause import Cause

@@ -38,10 +38,10 @@ from netsim.analysis.plan.result import (
 )
 from netsim.analysis.plan.sizing import find_service_changes, size_services
 from netsim.analysis.plan.thresholds import expand_thresholds
-from netsim.analysis.plan.variants import add_nodes, lacks_nodes, resize_group
 from netsim.analysis.progress import ProgressCallbacks
 from netsim.analysis.recommend.change import ScenarioChange
 from netsim.analysis.recommend.goals import NPlus, list_redundancy_caveats, must_survive_spine
+from netsim.analysis.recommend.node_counts import add_nodes, lacks_nodes, resize_group
 from netsim.analysis.recommend.patch import Patcher, describe_edits
 from netsim.analysis.recommend.rebalancing import list_rebalancing_notes
 from netsim.analysis.result_base import get_hostnames, require_known_name

@@ -10,9 +10,9 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import PATCH
 from netsim.analysis.plan.catalog import MachineType
-from netsim.analysis.plan.variants import add_nodes
 from netsim.analysis.recommend.change import ScenarioChange, join_changes
 from netsim.analysis.recommend.goals import iter_thresholds
+from netsim.analysis.recommend.node_counts import add_nodes
 from netsim.analysis.recommend.search import MAX_STEPS, Changes, ChangeSearch, Goal
 from netsim.analysis.recommend.violations import Violations
 from netsim.core.messages import Message, message

@@ -19,6 +19,7 @@ PART_BY_STEP = {
     "figures": "figures for some failures",
     "failure_fix": "changes that help in further failures",
     "headroom": "a change for more headroom",
+    "saving": "a test with fewer nodes",
 }
 
 

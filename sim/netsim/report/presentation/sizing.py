@@ -15,14 +15,13 @@ from netsim.results.result import ResultData
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.sizing import GroupSizing, Sizing
 
-MAX_NAMED_SAVINGS = 3
 _CONDITION_BY_TOLERANCE = {
     "zone": "with the worst zone down",
     "node": "with the worst node down",
     "none": "with all nodes up, because the managers tolerate no crash",
 }
 _OPTIONS_BY_TOLERANCE = {"zone": ["--zone-down"], "node": ["--n-plus", "1"], "none": []}
-_CAVEAT = "With fewer nodes, a crash hits more requests. Simulate it before you remove a node:"
+_CAVEAT = "With fewer nodes, a crash hits more requests. Simulate a count before you rely on it:"
 _SURVIVED_REASON = "a failure may leave no reserve even now, but none has missed a threshold"
 _CLAUSE_BY_SHORTAGE = {
     "cpu": "the CPUs of {} nodes would be too busy",
@@ -42,23 +41,15 @@ def describe_sizing(result: ResultData) -> SizingView | None:
         return None
     groups = sorted(sizing.groups.items(), key=lambda item: item[1].needed - item[1].count)
     spare = [name for name, each in groups if each.needed < each.count]
-    note = "Each count is for the current load."
+    note = "Each count is for the current load and even balancing, if the other groups stay."
     if sizing.accepted:
         names = join_with_conjunction(sizing.accepted, limit=6)
         note += f" The loss of {names} is accepted, because no number of nodes prevents it."
     rows = [x for x in result.summary.failure_matrix if x.kind in ("node", sizing.tolerance)]
     largest = [row for row in rows if row.kind == sizing.tolerance]
-    is_fragile = any(row.method != "screened" and row.has_lasting_errors for row in largest)
     has_survived = bool(largest) and all(map(_holds_afterward, rows))
-    headline = _write_headline(result, sizing, spare)
-    if spare and is_fragile:
-        headline = (
-            f"No node should go, because the loss of a {sizing.tolerance} already leaves lasting "
-            "errors."
-        )
-        spare = []
     return SizingView(
-        headline=headline,
+        saving=_write_saving(result, sizing, sizing.confirmed) if sizing.confirmed else "",
         scope=f"calculated, {_CONDITION_BY_TOLERANCE[sizing.tolerance]}",
         rows=[_describe_group(name, each, has_survived=has_survived) for name, each in groups],
         note=f"{note} {_CAVEAT}" if spare else note,
@@ -71,20 +62,15 @@ def _holds_afterward(row: FailureImpact) -> bool:
     return bool(row.thresholds) and all(check.status != "fail" for check in row.thresholds)
 
 
-def _write_headline(result: ResultData, sizing: Sizing, spare: list[str]) -> str:
-    if not spare:
-        return "No node could go."
-    groups = {each.group: each for each in result.setup.nodes}
-    parts = []
-    for name in spare[:MAX_NAMED_SAVINGS]:
-        count = sizing.spare_nodes[name]
-        text = f"{count:,} of {format_count(sizing.groups[name].count, f'{name} node')} could go"
-        if price_per_h := groups[name].price_per_h:
-            cost = format_monthly_cost(count * price_per_h, groups[name].currency)
-            text += f", which would save {cost} per month"
-        parts.append(text)
-    # Each count assumes that the other groups stay, so the savings do not add up.
-    return f"{'. Or instead, '.join(parts)}."
+def _write_saving(result: ResultData, sizing: Sizing, name: str) -> str:
+    group = next(each for each in result.setup.nodes if each.group == name)
+    count = sizing.spare_nodes[name]
+    cost = format_monthly_cost(count * (group.price_per_h or 0.0), group.currency)
+    return (
+        f"{count:,} of {format_count(sizing.groups[name].count, f'{name} node')} can go, which "
+        f"saves {cost} per month. The smaller swarm was simulated: it meets the thresholds, and "
+        "loses no more in its worst failure."
+    )
 
 
 def _describe_group(name: str, group: GroupSizing, *, has_survived: bool) -> SizingRow:

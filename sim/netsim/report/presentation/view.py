@@ -208,9 +208,12 @@ class SizingRow(NamedTuple):
 
 
 class SizingView(NamedTuple):
-    """How many nodes could go, with a command for each group that has any, the most first."""
+    """The nodes that each group needs, with a command for each that has more, the most first.
 
-    headline: str
+    `saving` is empty unless a simulation has confirmed one.
+    """
+
+    saving: str
     scope: str
     rows: list[SizingRow]
     note: str

@@ -167,7 +167,7 @@ def _list_all_sections(result: ResultData, view: RunView, *, verbose: bool) -> l
     if view.matrix.rows or (has_note and "nodes" not in result.summary.unknowns):
         sections.append(_build_matrix_section(view.matrix, verbose=verbose))
     sections.append(_build_availability_section(view, verbose=verbose))
-    if view.sizing and view.sizing.commands:
+    if view.sizing and (view.sizing.saving or (verbose and view.sizing.commands)):
         sections.append(_build_sizing_section(view.sizing, verbose=verbose))
     if view.costs:
         costs = list_table((), view.costs, min_rows=len(view.costs))
@@ -196,16 +196,15 @@ def _list_all_sections(result: ResultData, view: RunView, *, verbose: bool) -> l
 
 
 def _build_sizing_section(sizing: SizingView, *, verbose: bool) -> TextSection:
-    commands = [*map(UnwrappedCommandText, sizing.commands)]
     if not verbose:
-        entry = ListEntry("", f"{sizing.headline} To confirm:", commands[:1])
-        return TextSection("Spare nodes", sizing.scope, [entry], Rank.SUPPORTING)
+        return TextSection("Spare nodes", "", [sizing.saving], Rank.SUPPORTING)
+    commands = [*map(UnwrappedCommandText, sizing.commands)]
     rows = [(x.group, f"{x.nodes:,}", x.needed, x.cpu, x.reason) for x in sizing.rows]
     table = TextTable(
         ("Group", "Nodes", "Needed", "CPU then", "With one node fewer"), rows, (1, 2, 3)
     )
     blocks: list[SectionContentBlock] = [
-        sizing.headline,
+        *filter(None, [sizing.saving]),
         table,
         ListEntry("", sizing.note, commands),
     ]

@@ -52,6 +52,9 @@ class Sizing(ResultModel):
     """The services that such a failure can take down, however many nodes there are."""
     groups: dict[str, GroupSizing]
     """The size of each node group."""
+    confirmed: str | None = None
+    """The group that was simulated at its needed size, if the swarm then passed and lost no more in
+    its worst failure of a node or zone."""
 
     @property
     def spare_nodes(self) -> dict[str, int]:

@@ -38,6 +38,7 @@ StepName = Literal[
     "figures",
     "failure_fix",
     "headroom",
+    "saving",
 ]
 RecommendationGoal = Literal["thresholds", "capacity", "fault", "final_state", "failure_matrix"]
 AssumptionKind = Literal[
@@ -580,7 +581,8 @@ class Summary(ResultModel):
     """The availability of each workload. Empty without the matrix, or without rates of events."""
     spare_nodes: dict[str, int] = {}
     """How many nodes of each group could go, by calculation and with the worst zone or node down.
-    Each count assumes that the other groups stay. Empty if `sizing` is null."""
+    Each count assumes that the other groups stay, and only that of `sizing.confirmed` was
+    simulated. Empty if `sizing` is null."""
     sizing: Sizing | None = None
     """The basis of the counts. Null if an input is assumed, a threshold fails with all nodes up,
     or the load is not made of requests alone."""
@@ -610,8 +612,9 @@ class Summary(ResultModel):
     trials: int = 0
     """Number of additional simulations behind this summary."""
 
-    def with_sizing(self, sizing: Sizing | None) -> Summary:
+    def with_sizing(self, sizing: Sizing | None, confirmed: str | None = None) -> Summary:
         """Return a copy with `sizing`, and the `spare_nodes` that follow from it."""
+        sizing = sizing and sizing.model_copy(update={"confirmed": confirmed})
         spare_nodes = sizing.spare_nodes if sizing else {}
         return self.model_copy(update={"sizing": sizing, "spare_nodes": spare_nodes})
 

@@ -1,0 +1,97 @@
+"""Step 7: simulates the swarm without the spare nodes of the group that would save the most.
+
+The count is calculated for even balancing, so it is only a candidate. It becomes a saving if the
+smaller swarm passes, and its worst loss of a node or zone is no worse than today's.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from netsim.analysis.answer.state import Answer
+from netsim.analysis.answer.step import Step
+from netsim.analysis.experiment.budget import Share
+from netsim.analysis.experiment.evidence import take_until_failure
+from netsim.analysis.experiment.improvement import is_larger_count
+from netsim.analysis.failures.matrix import FailureMatrix
+from netsim.analysis.failures.schedule import simulate_all_rows
+from netsim.analysis.failures.selection import parse_event_pattern
+from netsim.analysis.failures.series import CaseSeries
+from netsim.analysis.recommend.node_counts import resize_group
+from netsim.core.messages import Message
+
+KINDS = ("node", "zone")
+
+
+def _select(cases: Iterable[CaseSeries]) -> list[CaseSeries]:
+    return [each for each in cases if each.case.description.kind in KINDS]
+
+
+def _choose_group(answer: Answer) -> str | None:
+    """Return the group with the highest price of spare nodes, if any has one."""
+    groups = answer.base.system.nodes
+    spare = answer.sizing.spare_nodes if answer.sizing else {}
+    savings = {name: n * price.per_h for name, n in spare.items() if (price := groups[name].price)}
+    return max((name for name in savings if savings[name]), key=savings.__getitem__, default=None)
+
+
+def _estimate_work_s(answer: Answer) -> float:
+    rows = _select(answer.matrix.series) if answer.matrix else ()
+    verdict_s = sum(answer.runner.measure_work_s(each) for each in answer.verdict if each.runs)
+    return verdict_s + sum(series.work_s for series in rows)
+
+
+def _is_needed(answer: Answer) -> bool:
+    rows = _select(answer.matrix.series) if answer.matrix else ()
+    if not rows or any(not x.during or x.row.has_lasting_errors for x in rows):
+        return False
+    keys = (key for each in answer.summary.recommendations for key in each.set)
+    if answer.redundancy_checks or any(key.startswith("nodes.") for key in keys):
+        return False
+    work_s = _estimate_work_s(answer)
+    is_cheap = answer.effort.is_thorough or work_s <= answer.effort.experiment_s
+    return is_cheap and answer.runner.can_afford(work_s) and _choose_group(answer) is not None
+
+
+def _run(answer: Answer) -> None:
+    group = _choose_group(answer)
+    assert answer.sizing is not None
+    assert answer.matrix is not None
+    assert group is not None
+    runner = answer.runner
+    variant, _ = resize_group(answer.base.system, group, answer.sizing.groups[group].needed)
+    if isinstance(variant, Message):
+        return
+    smaller = answer.base.with_system(variant)
+    verdict = take_until_failure(runner.iter_verdict(smaller, answer.rule))
+    if any(each.status != "pass" for each in verdict):
+        return
+    today = _select(answer.matrix.series)
+    model = runner.models.get(smaller.loaded)
+    kinds = dict.fromkeys(series.case.description.kind for series in today)
+    events = [parse_event_pattern(f"{kind}=*", model) for kind in kinds]
+    matrix = FailureMatrix(runner, smaller, verdict[0], events=events)
+    if not matrix.series:
+        return
+    simulate_all_rows(matrix)
+    is_met = all(check.status == "pass" for check in matrix.list_checks())
+    if is_met and not any(_is_worse(series, today) for series in _select(matrix.series)):
+        answer.confirmed_saving = group
+
+
+def _is_worse(series: CaseSeries, today: list[CaseSeries]) -> bool:
+    """Return whether a row loses more than any of today's, or does a greater kind of harm."""
+    row = series.row
+    if not series.during or row.harm.rank < min(each.row.harm.rank for each in today):
+        return True
+    return is_larger_count(row.ranked_failures, max(each.row.ranked_failures for each in today))
+
+
+SAVING = Step(
+    name="saving",
+    share=Share.RECOMMENDATIONS,
+    is_needed=_is_needed,
+    estimate_work_s=_estimate_work_s,
+    run=_run,
+    rests_on=("load",),
+)
