@@ -91,7 +91,14 @@ def test_two_crashes_cost_three_managers_their_majority() -> None:
     (failure,) = list_failures(NPlus(2), PINNED)
 
     assert (failure.obstacles, list_nodes_down(failure)) == ([("no_majority", "")], ("m-1", "m-2"))
-    assert list_failures(NPlus(1), PINNED) == []
+    assert list_failures(NPlus(1), WEB) == []
+
+
+def test_needed_service_without_another_node_fails_before_any_run() -> None:
+    (failure,) = list_failures(NPlus(1), PINNED)
+
+    assert (failure.runs, failure.obstacles) == (0, [("no_suitable_node", "api")])
+    assert list_nodes_down(failure) == ("app-2",)
 
 
 def test_store_that_would_move_without_its_data_fails_unless_that_is_accepted() -> None:
@@ -104,10 +111,10 @@ def test_store_that_would_move_without_its_data_fails_unless_that_is_accepted() 
 def test_crash_without_a_recovery_is_reported_with_its_node_and_cause() -> None:
     damage = made_up.make_cause("no_suitable_node", "api")
 
-    (failure,) = list_failures(NPlus(1), PINNED, damage)
+    (failure,) = list_failures(NPlus(1), "placement: {constraints: [node.role == worker]}", damage)
 
     figures = describe_assessment(Violations([failure]))
-    assert (figures.status, figures.nodes_down, figures.services) == ("fail", ("app-2",), ("api",))
+    assert (figures.status, figures.nodes_down, figures.services) == ("fail", ("app-1",), ("api",))
     assert figures.reason == explain_outcome(failure) == damage.message
 
 

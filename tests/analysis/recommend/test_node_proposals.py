@@ -9,7 +9,12 @@ import pytest
 
 from netsim.analysis.capacity.diagnosis import Diagnosis
 from netsim.analysis.experiment.maintenance import estimate_replacement_s
-from netsim.analysis.recommend.change import propose_larger_machine
+from netsim.analysis.recommend.change import (
+    adapt_to_autoscalers,
+    change_node_count,
+    change_replicas,
+    propose_larger_machine,
+)
 from netsim.analysis.recommend.proposals import propose_by_name, propose_together
 from netsim.analysis.recommend.proposals.forced_update import (
     estimate_forced_update_ps,
@@ -37,9 +42,9 @@ SCALED = "[{at: 9s, scale: {web: 6}}, {at: 2s, scale: {web: 4}}, {at: 12s, scale
 
 @pytest.mark.parametrize(
     ("cores", "scale", "expected"),
-    [(8, 0.9, [10]), (6, 2.1, [14]), (16, 4, [64]), (16, 4.1, []), (64, 1.5, [96]), (64, 1.6, [])],
+    [(8, 1.25, [10]), (6, 2.1, [14]), (16, 4, [64]), (16, 4.1, []), (64, 1.5, [96]), (64, 1.6, [])],
 )
-def test_cores_grow_by_at_least_a_quarter_to_an_even_size_that_is_sold(
+def test_cores_grow_to_an_even_size_that_is_sold(
     cores: int, scale: float, expected: list[int]
 ) -> None:
     assert list_values("cores", scale=scale, app=f"cores: {cores}", **BUSY_NODE) == expected
@@ -151,10 +156,10 @@ def test_background_threads_keep_their_reservation() -> None:
     assert not propose("cpu_reservation", web)
 
 
-def test_memory_limit_grows_by_at_least_a_quarter() -> None:
+def test_memory_limit_grows_with_the_demand() -> None:
     web = "resources: {limits: {memory: 200MiB}}"
 
-    assert list_values("memory_limit", web, scale=1.1) == ["250MiB"]
+    assert list_values("memory_limit", web, scale=1.25) == ["250MiB"]
 
 
 def test_workers_that_are_processes_come_after_replicas_and_with_memory() -> None:
@@ -381,3 +386,13 @@ def test_end_of_a_call_that_leaves_fewer_peers_behind_changes_its_site() -> None
     changes = propose("same_site", where="api", services=services, nodes=nodes, fabric=fabric)
 
     assert changes == [{"api.placement.constraints": ["node.labels.site == near"]}]
+
+
+def test_purchase_with_autoscaled_replicas_keeps_its_parts_for_the_search_to_shrink() -> None:
+    scenario = make_swarm("replicas: 2, autoscale: {target: {requests: 15/s}, min: 2, max: 4}")
+    both = change_node_count(scenario, "app", 8).combine(change_replicas("web", 2, 8))
+
+    nodes, replicas = adapt_to_autoscalers(both, scenario).split()
+
+    assert list(nodes.cli_overrides) == ["nodes.app.count"]
+    assert replicas.cli_overrides["services.web.autoscale.min"] == "8"

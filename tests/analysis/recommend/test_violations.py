@@ -110,7 +110,12 @@ def test_main_causes_of_errors_get_their_proposals() -> None:
 
 @pytest.mark.parametrize(
     ("utilization", "check", "scale"),
-    [(0.84, {}, 1.2), (0.84, {"kind": "utilization", "limit": 0.4}, 3), (0.69, {}, None)],
+    [
+        (0.91, {}, 1.3),
+        (0.71, {}, 1.25),
+        (0.84, {"kind": "utilization", "limit": 0.4}, 3),
+        (0.69, {}, None),
+    ],
 )
 def test_busy_resource_is_sized_for_70_percent_of_what_counts_as_full(
     utilization: float, check: dict[str, Any], scale: float | None

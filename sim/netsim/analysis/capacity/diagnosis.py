@@ -24,6 +24,9 @@ from netsim.scenario.schema.root import Scenario
 MIN_CAUSE_SHARE = 0.1
 #: A resource whose demand was not measured grows by this factor.
 DEFAULT_SCALE = 2.0
+#: A resource that is not full can still cause a miss by its queue. A change must then add a
+#: capacity that stands out from the interval of the max load, which is about half as wide.
+MIN_SCALE = 1.25
 
 
 @dataclass(frozen=True)
@@ -54,9 +57,8 @@ class Diagnosis:
     ) -> Diagnosis:
         """Size a limit by its demand, since a measured utilization does not show an overload."""
         used = 1.0 if limit.is_detected_by_errors else limit.utilization
-        scale = (
-            max(used, limit.demand, trial.get_demand(limit)) / max_utilization / TARGET_UTILIZATION
-        )
+        demand = max(used, limit.demand, trial.get_demand(limit))
+        scale = max(MIN_SCALE, demand / max_utilization / TARGET_UTILIZATION)
         return cls(
             trial.scenario, limit.cause_code, limit.owner_name, trial, limit, scale, limit.services
         )

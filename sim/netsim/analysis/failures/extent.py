@@ -10,6 +10,7 @@ from netsim.analysis.experiment.run_length import estimate_longest_pool_cycle_s
 from netsim.analysis.failures.screening import Screener
 from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.failures.validity import NEAR_SATURATION
+from netsim.core.time_units import PS_PER_S
 from netsim.scenario.load_factor import list_request_workloads
 from netsim.simulation.runner.work import RunSize, measure_run
 
@@ -74,6 +75,8 @@ def estimate_work_s(series: CaseSeries, load_share: float = 1.0) -> float:
     is_hastened = load_share < 1 and series.case.subject in series.screener.unreached
     length_s = series.screener.settling_s + watched_s
     length_s += 0 if is_hastened else series.prediction.duration_s
+    if series.figure_runs and series.row.is_ongoing:  # It waits for every timer at any load.
+        length_s = max(length_s, series.figure_runs[-1].record.simulated_ps / PS_PER_S)
     requests = series.screener.traffic.requests_by_workload
     left_out = sum(requests.get(name, 0.0) for name in series.case.left_out)
     share = load_share * (1 - left_out / (sum(requests.values()) or 1))

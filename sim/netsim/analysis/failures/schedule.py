@@ -150,6 +150,7 @@ def _simulate_first_runs(matrix: FailureMatrix, cases: Sequence[CaseSeries], sha
     def simulate(series: CaseSeries) -> None:
         if (own_share := fit_load_share(series, share)) < 1:
             _simulate(matrix, series, own_share)
+            series.work_s = estimate_work_s(series)
         else:
             _add_plain_runs(matrix, [series])
 

@@ -20,10 +20,10 @@ from netsim.analysis.experiment.judging import check_deployment
 from netsim.analysis.experiment.rates import compute_load_rps
 from netsim.analysis.experiment.replay import describe_command
 from netsim.analysis.failures.matrix import FailureMatrix
-from netsim.analysis.failures.schedule import simulate_all_rows
+from netsim.analysis.failures.schedule import simulate_all_rows, simulate_in_full
 from netsim.analysis.failures.selection import parse_event_pattern
 from netsim.analysis.plan.planner import CapacityPlanner
-from netsim.analysis.plan.purchase_search import PurchaseSearch
+from netsim.analysis.plan.purchase_search import PurchaseSearch, group_into_steps
 from netsim.analysis.plan.result import Purchase, PurchaseStep
 from netsim.analysis.recommend.catalog import explain_lack_of_change
 from netsim.analysis.recommend.change import ScenarioChange, join_changes
@@ -33,7 +33,6 @@ from netsim.analysis.recommend.rebalancing import list_rebalancing_notes
 from netsim.analysis.recommend.search import Changes
 from netsim.analysis.recommend.violations import Violations, list_causes_to_fix
 from netsim.core.errors import EngineError
-from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.core.portability import make_relative_path
 from netsim.core.prices import HOURS_PER_MONTH
@@ -182,22 +181,19 @@ class Purchaser:
             self._update(worst_after=self._find_worst_failure(final))
 
     def _group(self, changes: Changes) -> list[Changes]:
-        """Return the steps: alike changes together, and then each purchase.
+        """Return the steps in an order in which each can be deployed.
 
         Replicas that do not fit on today's nodes belong to the purchase that makes room for them.
         """
-        free = ((x.instructions[0].code, x) for x in changes if x.cost != "hardware")
-        groups = [tuple(each) for each in group_by_key(free).values()]
-        groups.sort(key=lambda group: any(each.cost != "free" for each in group))
         steps: list[Changes] = []
         waiting: Changes = ()
-        for group in groups:
+        for group in group_into_steps(changes):
             earlier = [each for step in steps for each in step]
-            if check_deployment(self.today.with_changes([*earlier, *group])):
+            is_bought = group[0].cost == "hardware"
+            if not is_bought and check_deployment(self.today.with_changes([*earlier, *group])):
                 waiting += group
             else:
                 steps.append(group)
-        steps += [(each,) for each in changes if each.cost == "hardware"]
         return [*steps[:-1], steps[-1] + waiting] if steps else [waiting] * bool(waiting)
 
     def _iter_steps(self, search: PurchaseSearch, steps: list[Changes]) -> Iterator[PurchaseStep]:
@@ -250,8 +246,13 @@ class Purchaser:
         )
         if not matrix.series:
             return None
-        simulate_all_rows(matrix)
-        row, _ = matrix.list_rows()[0]
+        # A collapse takes long to simulate, and the other zones or nodes would only repeat it.
+        riskiest = matrix.series[0]
+        if riskiest.is_nearly_full:
+            simulate_in_full(matrix, [riskiest])
+        if not any(run.impact.problem for run in riskiest.runs):
+            simulate_all_rows(matrix)
+        row = next(row for row, series in matrix.list_rows() if series.during)
         return row.model_copy(update={"series": None, "errors_by_cause": None})
 
 

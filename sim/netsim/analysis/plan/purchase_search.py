@@ -2,11 +2,13 @@
 
 The search is that of `recommend.search`. Its goals come in the order of their cost: short runs,
 the long runs of the max load, a plain run, and each event that the swarm does not survive so far.
-After each goal that needed a change, needless changes go, and purchases shrink.
+After each goal that needed a change, needless changes go, and purchases shrink. Before the plain
+run, each purchase of nodes is also cut further, to see whether free changes make up for that.
 """
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property, partial
@@ -23,12 +25,19 @@ from netsim.analysis.failures.resolving import find_same_case
 from netsim.analysis.failures.screening import Screener
 from netsim.analysis.failures.thresholds import has_matrix_thresholds
 from netsim.analysis.plan.deficits import InconclusiveMonth, Overload, UnprovenLoad
-from netsim.analysis.recommend.change import ScenarioChange, join_changes
+from netsim.analysis.recommend.change import (
+    ScenarioChange,
+    change_node_count,
+    count_additions,
+    join_changes,
+    propose_larger_machine,
+)
 from netsim.analysis.recommend.goals import NPlus, iter_crashes, iter_thresholds, verify_matrix
 from netsim.analysis.recommend.load_generator import edits_load_generator
 from netsim.analysis.recommend.lossless import iter_lossless_updates
-from netsim.analysis.recommend.search import Changes, ChangeSearch, Goal
+from netsim.analysis.recommend.search import MAX_FURTHER_STEPS, Changes, ChangeSearch, Goal
 from netsim.analysis.recommend.violations import Violations
+from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.network.demand import compute_demand
 from netsim.results.schema.failure_matrix import FailureCase
@@ -40,6 +49,8 @@ MAX_CHANGES = 30
 MAX_ROUNDS = 8
 #: The fewest new nodes and replicas are found to within these fractions.
 COST_TOLERANCE, REPLICA_TOLERANCE = 0.08, 0.4
+#: Free changes are sought in place of this share of a purchase. A smaller gain is lost in noise.
+CUT_SHARE = 0.125
 
 
 @dataclass
@@ -72,6 +83,7 @@ class PurchaseSearch:
     unmet: Any = None
     unmet_event: FailureCase | None = None
     _is_about_events: bool = False
+    _may_buy: bool = True
     _met: list[Goal[Any]] = field(default_factory=list)
 
     @cached_property
@@ -87,6 +99,8 @@ class PurchaseSearch:
         paths = change.values_by_key_path
         if change.cli_additions:
             return message("veto.new_service")
+        if change.cost == "hardware" and not self._may_buy:
+            return message("veto.purchase")
         if edits_load_generator(self.today.system, change.cli_overrides):
             return message("veto.clients")
         moves = any(path[2:] == ("placement", "constraints") for path in paths)
@@ -110,8 +124,56 @@ class PurchaseSearch:
         self._improve(probe)
         if not self._meet(held, is_trimmed=not self.changes):
             return False
+        while cheaper := self._replace_nodes_by_changes(held):
+            self.changes = cheaper
+            self._trim(())
         self.on_step(message("purchase.verifying"))
-        return self._meet(self._plain)
+        if not self._meet(self._plain):
+            return False
+        self._drop_needless_steps(held)
+        return True
+
+    def _replace_nodes_by_changes(self, held: Goal[UnprovenLoad]) -> Changes | None:
+        """Return a plan that buys clearly less, and carries the load with further free changes."""
+        search = self._search
+        self._may_buy = False
+        starts = (start for bought in self.changes for start in self._iter_cheaper(bought))
+        plans = (search.improve(held, start, MAX_FURTHER_STEPS) for start in starts)
+        found = next((x for x in plans if (seen := search.assess(held, x)) and seen.is_met), None)
+        self._may_buy = True
+        return found
+
+    def _iter_cheaper(self, bought: ScenarioChange) -> Iterator[Changes]:
+        """Yield the plan with fewer new nodes, and with larger ones, whose queues are shorter."""
+        if not (bought.adds_nodes and (added := count_additions(bought))):
+            return
+        system = self.today.system
+        name = str(next(iter(bought.values_by_key_path))[1])
+        group = system.nodes[name]
+        others = tuple(each for each in self.changes if each is not bought)
+        if group.role == "manager":  # Their number must stay odd.
+            return
+        count = group.count + math.floor((1 - CUT_SHARE) * added)
+        yield (*others, change_node_count(system, name, count)) if count > group.count else others
+        if any(("nodes", name, "cores") in each.values_by_key_path for each in others):
+            return
+        for larger in propose_larger_machine(system, name, group.cores + 1):
+            old, new = group.price, larger.apply_to(system).nodes[name].price
+            fewer = math.floor(round(count * old.per_h / new.per_h, 9)) if old and new else 0
+            if fewer >= group.count:
+                more = [change_node_count(system, name, fewer)] if fewer > group.count else []
+                yield (*others, larger, *more)
+
+    def _drop_needless_steps(self, held: Goal[UnprovenLoad]) -> None:
+        """Leave out each step that only the fewer runs of the search have seemed to need."""
+        search = self._search
+        for step in group_into_steps(self.changes):
+            others = tuple(each for each in self.changes if each not in step)
+            seen = search.assess(held, others)
+            if seen and all(each.runs and each.status != "fail" for each in seen.evidence):
+                plain = search.assess(self._plain, others)
+                if plain and plain.is_met:
+                    self.changes = others
 
     def survive_events(self) -> bool:
         """Add changes until each event is survived. If one cannot be, take them all back."""
@@ -231,6 +293,14 @@ class PurchaseSearch:
         model = self.runner.models.get(peak.loaded)
         same = find_same_case(case, model, peak.pilot)
         return list(iter_crashes(self.runner, spares, peak, rule, cases=[same]))
+
+
+def group_into_steps(changes: Changes) -> list[Changes]:
+    """Return alike changes together, the free ones first, and then each purchase."""
+    alike = group_by_key((x.instructions[0].code, x) for x in changes if x.cost != "hardware")
+    groups = [tuple(each) for each in alike.values()]
+    groups.sort(key=lambda group: any(each.cost != "free" for each in group))
+    return groups + [(each,) for each in changes if each.cost == "hardware"]
 
 
 def _rank_risk(screener: Screener, case: Case) -> tuple[bool, float]:

@@ -500,6 +500,7 @@ def round_up_to_odd(managers: int) -> int:
 
 def adapt_to_autoscalers(change: ScenarioChange, scenario: Scenario) -> ScenarioChange:
     """Raise the limits of each autoscaler that would take back the replicas of a change."""
+    change = change._replace(parts=tuple(adapt_to_autoscalers(x, scenario) for x in change.parts))
     for name, spec in scenario.services.items():
         new = change.values_by_key_path.get(("services", name, "replicas"))
         if not (spec.autoscale and new) or spec.autoscale.min >= new:

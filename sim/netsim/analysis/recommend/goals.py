@@ -166,14 +166,12 @@ def iter_crashes(
     if reason := explain_unsupported(model.scenario):
         yield reject(peak, reason, status="inconclusive")
         return
-    screener = Screener(model, compute_demand(model)) if list_movable_stores(model) else None
+    screener = Screener(model, compute_demand(model))
     for case in cases or goal.list_cases(model, peak.pilot):
         if case.subject in skip:
             continue
-        stores = screener.predict(case, is_exact=False).lost_data if screener else ()
-        if store := next((name for name in stores if name not in goal.accepted), None):
-            reason = message("implicit.loses_data", service=store, overlaps=False)
-            yield reject(peak.during(case), reason, [("data_lost", store)])
+        if certain := _reject_certain_loss(screener, goal, peak, case):
+            yield certain
             continue
         # Swarm can choose other nodes for the tasks in each run.
         runs = rule.runs if case.description.services else 1
@@ -192,6 +190,22 @@ def iter_crashes(
             yield replace(found, checks=[x for x in found.checks if not goal.accepts(x)])
         if during.status != "pass":
             yield during
+
+
+def _reject_certain_loss(
+    screener: Screener, goal: NPlus, peak: Experiment, case: Case
+) -> Evidence | None:
+    """Return why a case fails at any load. No other change is worth a run until that is solved."""
+    if not (case.services_only_on_this_node or list_movable_stores(screener.model)):
+        return None
+    expected = screener.predict(case, is_exact=False)
+    if store := next((name for name in expected.lost_data if name not in goal.accepted), None):
+        reason = message("implicit.loses_data", service=store, overlaps=False)
+        return reject(peak.during(case), reason, [("data_lost", store)])
+    cause = expected.cause
+    if cause and cause.where in set(expected.gone).difference(goal.accepted):
+        return reject(peak.during(case), cause.message, [(cause.code, cause.where)])
+    return None
 
 
 def list_nodes_down(evidence: Evidence) -> tuple[str, ...]:

@@ -27,9 +27,6 @@ from netsim.network.limits.cpu_limits import find_smallest_node
 # Larger nodes are rarely sold, and losing one costs too much capacity.
 MAX_RECOMMENDED_CORES = 64
 CPU_LIMIT_STEP_CORES = 0.01
-#: A CPU that is not full can still cause a miss by its queue. More cores must then add a capacity
-#: that stands out from the interval of the max load, which is about half as wide.
-MIN_CORE_GROWTH = 1.25
 #: A limit throttles bursts well below its mean use, and raising it costs no hardware.
 MIN_LIMIT_GROWTH = 1.5
 #: Whoever has larger nodes already can get the next size, such as 96 cores after 64.
@@ -126,5 +123,5 @@ def propose_scaling_out(cause: Diagnosis) -> Iterator[ScenarioChange]:
 
 def _scale_core_count(cores: int, scale: float) -> int:
     """Multiply a number of CPU cores by `scale` and round up to an even number."""
-    count = math.ceil(cores * max(scale, MIN_CORE_GROWTH))
+    count = math.ceil(cores * scale)
     return count + count % 2

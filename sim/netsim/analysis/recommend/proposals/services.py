@@ -109,7 +109,7 @@ def propose_higher_memory_limit(cause: Diagnosis) -> Iterator[ScenarioChange]:
     """Propose a memory limit for the measured peak, or twice the memory if tasks were killed."""
     service = cause.scenario.services.get(cause.service)
     if service and (old_bytes := service.resources.limits.memory):
-        new_bytes = max(1.25, cause.scale) * max(old_bytes, service.memory.base)
+        new_bytes = cause.scale * max(old_bytes, service.memory.base)
         yield change_memory_limit(cause.service, old_bytes, math.ceil(new_bytes))
 
 
