@@ -13,8 +13,8 @@ from netsim.analysis.experiment.runner import Execution, Runner, open_runner
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration
+from netsim.importers.durations import format_seconds
 from netsim.importers.live.cost_fit import estimate_wakeup_cpu_s, get_calibration_constant
-from netsim.importers.live.costs import format_seconds
 from netsim.importers.live.service_times import (
     FITTED_QUANTILES,
     WAIT_REASON,

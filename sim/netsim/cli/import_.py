@@ -7,7 +7,7 @@ import os
 from collections.abc import Mapping
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, cast
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -185,9 +185,8 @@ def _set_cpu_times(imported: ImportedStack, values: Mapping[str, object]) -> Non
     for path, value in values.items():
         name = path.removeprefix("services.").removesuffix(".work.cpu")
         require_known_name("service", name, draft.services)
-        work = cast("dict[str, object]", draft.services[name].get("work", {}))
-        draft.services[name]["work"] = work | {"cpu": yaml.safe_load(str(value))}
-        draft.remove_comments(path)
+        draft.services[name].setdefault("work", {})["cpu"] = yaml.safe_load(str(value))
+        draft.remove_assumptions(path)
 
 
 def _check_sources(*, has_swarm: bool, files: list[Path], inspected: list[Path]) -> None:

@@ -8,6 +8,7 @@
 # fields:    TYPE or TYPE UNIT. Types: at, total, backend, queue, read, connect (parts of total),
 #            status, size, request, method, path, flags, and nth (the number of the request on its
 #            connection, counted from 0 or 1). Of several timestamps, the most precise one is used.
+#            The parts of total only tell formats apart, and are not converted.
 #            upstream is where the request went: the `name` of a backend, or the requested `host`.
 #            serial is the program's count of all requests, whose gaps show what was not logged.
 # filter:    regex for a directive of the proxy that keeps some requests out of the log
@@ -39,7 +40,7 @@ nginx:
     $connection_requests: nth 1
   left: {status: [499], flags: "^$"}
   filter: 'access_log .* if='
-  switch_on: {arrival: $msec and $request_time, total: $request_time, backend: $upstream_response_time}
+  switch_on: {arrival: $msec and $request_time, total: $request_time}
 haproxy:
   version: 2.6.12
   token: '%(?:\{[^}]*\})?(?:[A-Za-z]+|\[[^]]*\])'
@@ -58,7 +59,7 @@ haproxy:
     '%r': request, '%t': at haproxy, '%Tt': total ms, '%Tq': read ms, '%HM': method, '%HU': path, '%HP': path}
   left: {flags: "^C"}
   filter: 'option dontlog-normal|log .* sample |http-re\w+ set-log-level silent'
-  switch_on: {left: option abortonclose, arrival: option httplog, total: option httplog, backend: option httplog}
+  switch_on: {left: option abortonclose, arrival: option httplog, total: option httplog}
 apache:
   version: 2.4.72
   token: '%[<>!\d,]*(?:\{[^}]*\})?\^?(?:F[BU]|[A-Za-z])'
@@ -70,8 +71,7 @@ apache:
   fields: {'%{begin:sec}t.%{begin:msec_frac}t': at s, '%{sec}t.%{msec_frac}t': at s, '%t': at clf, '%D': total us, '%{us}T': total us, '%{ms}T': total ms,
     '%r': request, '%m': method, '%U': path, '%s': status, '%>s': status, '%b': size, '%B': size, '%O': size, '%X': flags, '%k': nth 0}
   left: {flags: "^X"}
-  switch_on: {left: "%X, which shows only requests that were aborted during the response", arrival: "%{begin:sec}t.%{begin:msec_frac}t", total: "%D",
-    backend: a reverse proxy's log}
+  switch_on: {left: "%X, which shows only requests that were aborted during the response", arrival: "%{begin:sec}t.%{begin:msec_frac}t", total: "%D"}
 lighttpd:
   version: 1.4.69
   token: '%[<>]?(?:\{[^}]*\})?[A-Za-z]'
@@ -79,7 +79,7 @@ lighttpd:
   formats:
     default: '%h %V %u %t "%r" %>s %b "%{Referer}i" "%{User-Agent}i"'
   fields: {'%{begin:msec}t': start ms, '%t': at clf, '%D': total us, '%r': request, '%m': method, '%U': path, '%s': status, '%>s': status, '%b': size}
-  switch_on: {left: a reverse proxy's log, arrival: "%{begin:msec}t", total: "%D", backend: a reverse proxy's log}
+  switch_on: {left: a reverse proxy's log, arrival: "%{begin:msec}t", total: "%D"}
 varnish:
   version: 7.1.1
   token: '%[<>]?(?:\{[^}]*\})?[A-Za-z]'
@@ -88,7 +88,7 @@ varnish:
     default: '%h %l %u %t "%r" %s %b "%{Referer}i" "%{User-agent}i"'
   fields: {'%{VSL:Timestamp:Start[1]}x': at s, '%t': at clf, '%D': total us, '%{Varnish:time_firstbyte}x': backend s, '%r': request, '%m': method, '%U': path,
     '%s': status, '%b': size}
-  switch_on: {left: a reverse proxy's log, arrival: "%{VSL:Timestamp:Start[1]}x", total: "%D", backend: "%{Varnish:time_firstbyte}x"}
+  switch_on: {left: a reverse proxy's log, arrival: "%{VSL:Timestamp:Start[1]}x", total: "%D"}
 squid:
   version: "5.7"
   token: '%[<>]?(?:0?\d)?[<>]?(?:\{[^}]*\})?[A-Za-z]{1,3}'
@@ -97,7 +97,7 @@ squid:
     squid: '%ts.%03tu %tr %>a %Ss/%03>Hs %<st %rm %ru %un %Sh/%<a %mt'
   fields: {'%ts.%03tu': at s, '%tr': total ms, '%<pt': backend ms, '%Ss': flags, '%>Hs': status, '%03>Hs': status, '%<st': size, '%rm': method, '%ru': path}
   left: {flags: ABORTED}
-  switch_on: {arrival: the squid log format, total: "%tr", backend: "%<pt"}
+  switch_on: {arrival: the squid log format, total: "%tr"}
 traefik:
   version: 3.7.15
   token: '%\w+%'
@@ -107,7 +107,7 @@ traefik:
   fields: {'%at%': at clf, '%request%': request, '%status%': status, '%size%': size, '%count%': serial, '%router%': upstream name, '%total%': total ms}
   left: {status: [499]}
   filter: &traefik_filter 'accesslog\.filters\.'
-  switch_on: {arrival: "--accesslog.format=json", total: "--accesslog.format=json", backend: "--accesslog.format=json"}
+  switch_on: {arrival: "--accesslog.format=json", total: "--accesslog.format=json"}
 envoy:
   version: 1.40.2
   token: '%[A-Z_]+(?:\([^)]*\))?(?::\d+)?%'
@@ -118,7 +118,7 @@ envoy:
   fields: {'%START_TIME(%s.%3f)%': at s, '%START_TIME%': at iso, '%DURATION%': total ms, '%RESP(X-ENVOY-UPSTREAM-SERVICE-TIME)%': backend ms,
     '%UPSTREAM_CLUSTER%': upstream name, '%RESPONSE_CODE%': status, '%RESPONSE_FLAGS%': flags, '%BYTES_SENT%': size, '%REQ(:METHOD)%': method, '%REQ(:PATH)%': path, '%REQ(X-ENVOY-ORIGINAL-PATH?:PATH)%': path}
   left: {flags: DC}
-  switch_on: {arrival: "%START_TIME%", total: "%DURATION%", backend: "%RESP(X-ENVOY-UPSTREAM-SERVICE-TIME)%"}
+  switch_on: {arrival: "%START_TIME%", total: "%DURATION%"}
 gunicorn:
   version: 27.0.1
   token: '%\(\{?[^)]*\)s'
@@ -127,9 +127,7 @@ gunicorn:
     default: '%(h)s %(l)s %(u)s %(t)s "%(r)s" %(s)s %(b)s "%(f)s" "%(a)s"'
   fields: {'%(t)s': at clf, '%(D)s': total us, '%(M)s': total ms, '%(L)s': total s, '%(r)s': request, '%(m)s': method, '%(U)s': path, '%(s)s': status, '%(b)s': size, '%(B)s': size}
   unknown: ["the size of files that gunicorn sends with sendfile, which it logs as 0"]
-  # works: a worker sees a request only when it starts on it, so this program is the backend itself.
-  works: true
-  switch_on: {left: a reverse proxy's log, arrival: a reverse proxy's log, total: "%(D)s", backend: "%(D)s"}
+  switch_on: {left: a reverse proxy's log, arrival: a reverse proxy's log, total: "%(D)s"}
 granian:
   version: 3.0.0
   token: '%\(\w+\)(?:\.\d)?[sdf]'
@@ -137,9 +135,8 @@ granian:
   formats:
     default: '[%(time)s] %(addr)s - "%(method)s %(path)s %(protocol)s" %(status)d %(dt_ms).3f'
   fields: {'%(time)s': at iso-seconds, '%(method)s': method, '%(path)s': path, '%(status)d': status, '%(dt_ms).3f': total ms}
-  works: true
   unknown: ["the requests that Granian rejects under overload, or the wait for a thread"]
-  switch_on: {left: a reverse proxy's log, arrival: a reverse proxy's log, total: "%(dt_ms).3f", backend: a reverse proxy's log}
+  switch_on: {left: a reverse proxy's log, arrival: a reverse proxy's log, total: "%(dt_ms).3f"}
 uvicorn:
   version: 0.58.0
   token: '%\w+%'
@@ -147,7 +144,7 @@ uvicorn:
   formats:
     default: 'INFO:     %client% - "%request%" %status% %phrase%'
   fields: {'%request%': request, '%status%': status}
-  switch_on: {left: a reverse proxy's log, arrival: a reverse proxy's log, total: a reverse proxy's log, backend: a reverse proxy's log}
+  switch_on: {left: a reverse proxy's log, arrival: a reverse proxy's log, total: a reverse proxy's log}
 morgan:
   version: 1.12.1
   token: ':[a-z][a-z-]*(?:\[[^\]]*\])?'
@@ -159,7 +156,7 @@ morgan:
   fields: {':date[iso]': at iso, ':date[clf]': at clf, ':total-time': total ms, ':response-time': backend ms, ':method': method, ':url': path, ':status': status,
     ':res[content-length]': size}
   left: {status: [0]}
-  switch_on: {arrival: ":date[iso] and :total-time", total: ":total-time", backend: ":response-time"}
+  switch_on: {arrival: ":date[iso] and :total-time", total: ":total-time"}
 # Formats that nginx, Apache, lighttpd, Varnish, gunicorn and morgan all write identically.
 any:
   token: '%>?[a-z]'
@@ -167,8 +164,7 @@ any:
   formats: {combined: '%h %l %u %t "%r" %>s %b'}
   fields: {'%t': at clf, '%r': request, '%>s': status, '%b': size}
   left: {status: [499]}
-  switch_on: {arrival: "$msec and $request_time in nginx, %{begin:sec}t.%{begin:msec_frac}t in Apache", total: "$request_time in nginx, %D in Apache",
-    backend: "$upstream_response_time in nginx, the log of a proxy for others"}
+  switch_on: {arrival: "$msec and $request_time in nginx, %{begin:sec}t.%{begin:msec_frac}t in Apache", total: "$request_time in nginx, %D in Apache"}
 # Formats with one JSON object per request.
 # json:     the field at each path. Of paths that "|" separates, the first that exists is read.
 # known_by: paths that every request has
@@ -185,7 +181,6 @@ caddy:
   known_by: [ts, duration, request.uri]
   left: {status: [0]}
   filter: '(log_skip|skip_log)\b'
-  switch_on: {backend: another proxy's log}
 traefik-json:
   version: 3.7.15
   stamp: start

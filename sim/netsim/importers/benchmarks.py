@@ -60,13 +60,8 @@ def read_measurements(files_by_network: Mapping[str, Sequence[str]]) -> list[Mea
     for network, files in files_by_network.items():
         for file in files:
             try:
-                measurements.append(
-                    replace(
-                        _parse(read_text(file, COMMAND_LINE, has_colors=True), file),
-                        file=file,
-                        network=network,
-                    )
-                )
+                measurement = _parse(read_text(file, COMMAND_LINE, has_colors=True), file)
+                measurements.append(replace(measurement, file=file, network=network))
             except ScenarioError as error:
                 problems += error.problems
     if problems:

@@ -193,6 +193,10 @@ class Finding(BaseModel):
         """The repeats that are the same problem, not another symptom of it."""
         return [each for each in self.repeats if each.code == self.code]
 
+    def with_harm(self, harm: HarmLevel) -> Finding:
+        """Return a copy whose harm differs from that of its kind."""
+        return self.model_copy(update={"harm": harm})
+
     def list_places(self) -> list[Finding]:
         """Return one finding for each place that has this problem, without repeats."""
         subjects = _list_subjects(self.detail) if self._likes else self.subjects
@@ -268,7 +272,7 @@ def make_finding(
 
     The services or other objects that it is about are taken from the parameters of `detail`.
     """
-    file, line = location if isinstance(location, tuple) else (location.file, location.line)
+    file, line = location if isinstance(location, tuple) else location.location
     return Finding(
         code=code,
         severity=get_finding_kind(code).severity,

@@ -34,7 +34,7 @@ _STANDARD_TAG_PREFIX = "tag:yaml.org,2002:"
 _ALLOWED_TAGS = {None, "!"} | {
     _STANDARD_TAG_PREFIX + name for name in ("str", "int", "float", "bool", "null", "map", "seq")
 }
-_VALUE_BY_YAML_KEYWORD = {
+VALUE_BY_YAML_KEYWORD = {
     spelling: value
     for keyword, value in (
         ("", None),
@@ -97,6 +97,11 @@ class YamlEntry:
     col: int
     value: YamlNode
 
+    @property
+    def location(self) -> tuple[str, int]:
+        """The file and the line of the key."""
+        return self.value.file, self.line
+
     def with_value(self, value: YamlValue) -> YamlEntry:
         """Return an entry with the same positions, whose node has another value."""
         return replace(self, value=self.value.with_value(value))
@@ -123,6 +128,11 @@ class YamlNode:
     size: int = 1
     opening_quote_length: int | None = 0
     text: str = ""
+
+    @property
+    def location(self) -> tuple[str, int]:
+        """The file and the line."""
+        return self.file, self.line
 
     def to_python(self) -> object:
         """Convert the subtree to dicts, lists and scalars."""
@@ -233,7 +243,7 @@ def _convert_scalar(event: yaml.ScalarEvent) -> Scalar:
         return float(text)
     if INF_OR_NAN_PATTERN.fullmatch(text):
         return float(text.replace(".", ""))
-    return _VALUE_BY_YAML_KEYWORD.get(text, text)
+    return VALUE_BY_YAML_KEYWORD.get(text, text)
 
 
 SCENARIO_DIALECT = YamlDialect(_convert_scalar)

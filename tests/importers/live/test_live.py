@@ -11,6 +11,7 @@ import yaml
 
 import netsim
 from netsim.cli.main import main
+from netsim.core.units import parse_duration
 from netsim.network.build import build_model
 from tests.importers.live.fake_daemons import (
     SECRET,
@@ -56,7 +57,7 @@ def test_all_docker_releases_give_the_same_scenario(tmp_path: Path) -> None:
             scenario["services"][name].pop("work")["cpu"]["exponential"]["mean"]
             for name in ("api", "web")
         ]
-        assert [float(item.removesuffix("us")) for item in costs] == pytest.approx(
+        assert [parse_duration(item) / 1e6 for item in costs] == pytest.approx(
             [8000, 1200], rel=0.02
         )
         estimates = [scenario["assumed"].pop(f"services.{x}.work.cpu") for x in ("api", "web")]

@@ -48,7 +48,7 @@ def test_log_gives_the_size_the_reuse_and_the_times_of_a_workload() -> None:
     assert (users["timeout"], draft.duration_s) == ("14s", 25)  # A run needs 500 requests.
     assert draft.services["web"]["work"]["io_wait"] == "0s"
     assert ("services", "web", "work", "io_wait") in [each.path for each in draft.assumptions]
-    assert "load.users.rate" in draft.measurement_comment_by_path
+    assert "users" in draft.rate_comments
     assert not draft.outside
 
 

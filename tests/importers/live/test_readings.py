@@ -48,7 +48,7 @@ def test_container_without_statistics_does_not_end_the_sampling(error: Exception
 
 def test_cpu_time_is_the_usage_divided_by_the_traced_rate(tmp_path: Path) -> None:
     imported = import_stack(write_services(tmp_path, "web: {image: a, ports: ['80:80']}"))
-    imported.draft.remove_comments("services.web.work")
+    imported.draft.remove_assumptions("services.web.work")
 
     set_measured_cpu_time(imported.draft, "web", cpus=0.6, rate=20)
 

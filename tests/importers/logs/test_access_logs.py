@@ -88,22 +88,6 @@ def test_arrival_times_are_within_timestamp_resolution(name: str, tmp_path: Path
             assert error < 0.05, line
 
 
-def test_haproxy_queue_time_is_not_backend_time(tmp_path: Path) -> None:
-    waited = 0.0
-    for name in (
-        "haproxy: option httplog",
-        next(name for name in FORMAT_NAMES if name.startswith("haproxy: httplog +")),
-    ):
-        log, lines = read_recorded_log(name, tmp_path)
-        for k, line in enumerate(lines):
-            # 20 concurrent requests, served one at a time in 50 ms each.
-            if line["situation"] == "h":
-                assert log.columns.backend_time_s[k] == pytest.approx(0.05, abs=0.02)
-                assert log.columns.queue_s[k] == pytest.approx(line["queue_s"], abs=0.02)
-                waited += line["queue_s"]
-    assert waited > 0.05
-
-
 #: Logs that record aborted requests. HAProxy does so only with abortonclose.
 RECORDS_ABORTS = ("nginx: $msec", "caddy", "squid", "traefik", "envoy", "morgan")
 

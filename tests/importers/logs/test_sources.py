@@ -126,8 +126,8 @@ def test_no_cookie_and_no_token_is_written(
 ) -> None:
     actual = read_traffic(FILES / name)
     _, text, output = import_with_requests(tmp_path, name, capsys)
-    assert SECRET not in json.dumps(actual.to_dict()) + text + output
-    assert "127.0.0.1" not in json.dumps(actual.to_dict()) + text
+    assert SECRET not in repr(actual) + text + output
+    assert "127.0.0.1" not in repr(actual) + text
 
 
 def test_har_skips_cached_and_third_party_requests(tmp_path: Path) -> None:

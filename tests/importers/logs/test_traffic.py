@@ -157,22 +157,21 @@ def test_har_falls_back_to_the_transferred_and_then_the_decoded_size(tmp_path: P
 @pytest.mark.parametrize(
     ("log_format", "line", "times_s"),
     [
-        # HAProxy: reading the request, the queue and connecting are not the backend's time.
-        ("haproxy=%tr %TR/%Tw/%Tc/%Ta %HP", "20/Nov/2026:12:00:00.250 3/50/7/900 /", (0.25, 0.84)),
+        ("haproxy=%tr %TR/%Tw/%Tc/%Ta %HP", "20/Nov/2026:12:00:00.250 3/50/7/900 /", (0.25, 0.9)),
         # nginx logs a time for each backend that it tried.
         ('nginx=$msec $request_time "$upstream_response_time" $uri',
-         f'{NOON_S + 2:.3f} 1.500 "0.200, 0.500" /', (0.5, 0.7)),
+         f'{NOON_S + 2:.3f} 1.500 "0.200, 0.500" /', (0.5, 1.5)),
         ('nginx=$msec $request_time "$upstream_response_time" $uri',
-         f'{NOON_S + 2:.3f} 1.500 "-" /', (0.5, np.nan)),
+         f'{NOON_S + 2:.3f} 1.500 "-" /', (0.5, 1.5)),
         ("nginx=$time_local $uri", "20/Nov/2026:14:00:03 +0200 /", (3, np.nan)),
     ],
 )  # fmt: skip
-def test_line_gives_the_arrival_and_the_time_of_the_backend(
+def test_line_gives_the_arrival_and_the_response_time(
     log_format: str, line: str, times_s: tuple[float, float], tmp_path: Path
 ) -> None:
     columns = reader.read_log(write_log(tmp_path, [line]), log_format).columns
 
-    found_s = (*(columns.arrival_s - NOON_S), *columns.backend_time_s)
+    found_s = (*(columns.arrival_s - NOON_S), *columns.response_time_s)
     assert found_s == pytest.approx(times_s, abs=1e-6, nan_ok=True)
 
 
@@ -182,8 +181,7 @@ def test_line_gives_the_arrival_and_the_time_of_the_backend(
         ("$time_local", ["$msec and $request_time", "$request_time"]),
         ("$msec", ["$msec and $request_time", "$request_time"]),
         ("$time_local $request_time $upstream_response_time", ["$msec and $request_time"]),
-        ("$msec $request_time", ["$upstream_response_time"]),
-        ("$msec $request_time $upstream_response_time", []),
+        ("$msec $request_time", []),
     ],
 )
 def test_hints_name_the_fields_that_a_format_lacks(fields: str, missing: list[str]) -> None:

@@ -102,12 +102,6 @@ def test_line_is_found_in_each_output_of_docker(line: str, tmp_path: Path) -> No
     assert log.columns.response_time_s[0] == pytest.approx(1.502506)
 
 
-def test_time_in_the_log_of_granian_is_that_of_the_handler(tmp_path: Path) -> None:
-    log = read_lines(tmp_path, GRANIAN_LINE, GRANIAN_LINE)
-
-    assert log.columns.backend_time_s[0] == pytest.approx(1.502506)
-
-
 def test_infinity_is_a_missing_number() -> None:
     numbers = parse_numbers([b"inf", b"-", b"2"])
 

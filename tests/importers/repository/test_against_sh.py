@@ -58,7 +58,7 @@ def read_with_netsim(script: str, folder: Path) -> tuple[Server, bool]:
     files = {"Dockerfile": DOCKERFILE, "start.sh": script}
     stack = read_repository(folder, files, build=".", environment=ENVIRONMENT)
     service = stack.services["web"]
-    workers = read_service_options(stack, service).values.get("workers")
+    workers = read_service_options(service).values.get("workers")
     server = Server(identify_service(service).name, workers and str(workers))
     has_note = stack.repository.notes or service.process.others or workers == OPTION_VALUE_UNKNOWN
     return server, bool(has_note)

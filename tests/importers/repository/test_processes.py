@@ -63,7 +63,7 @@ def test_script_leads_to_program(script: str, program: str, count: object, tmp_p
     service = stack.services["web"]
 
     assert identify_service(service).name == program
-    assert [*read_service_options(stack, service).values.values()] == ([count] if count else [])
+    assert [*read_service_options(service).values.values()] == ([count] if count else [])
     assert stack.repository.notes == []
 
 
@@ -101,7 +101,7 @@ def test_facts_have_lines_and_reach_the_scenario(tmp_path: Path) -> None:
     }
     stack = read_repository(tmp_path, files, build=".", healthcheck={"retries": 5})
 
-    assert list_container_facts(stack, stack.services["web"]) == [
+    assert list_container_facts(stack.services["web"]) == [
         ("dockerfile", "Dockerfile", "stack.yml", 1),
         ("program", "gunicorn", "run.sh", 2),
         ("workers", "2*auto+1", "gunicorn.conf.py", 3),
@@ -159,7 +159,7 @@ def test_server_that_python_calls_by_its_bare_name_is_found(tmp_path: Path) -> N
     code = "from waitress import serve\nserve(app, threads=7)"
     stack = read_repository(tmp_path, FILES | {"run.sh": "python main.py", "main.py": code})
 
-    assert [*read_service_options(stack, stack.services["web"]).values.values()] == [7]
+    assert [*read_service_options(stack.services["web"]).values.values()] == [7]
 
 
 def test_command_after_code_that_cannot_be_read_gets_a_note(tmp_path: Path) -> None:

@@ -42,7 +42,7 @@ def test_each_fact_has_the_line_that_states_it(tmp_path: Path) -> None:
         ("healthcheck", "on", "Dockerfile", 4),
     ]
 
-    assert list_container_facts(stack, stack.services["web"]) == facts
+    assert list_container_facts(stack.services["web"]) == facts
     printed = import_parsed_stack(stack).to_dict()["services"]["web"]
     assert [tuple(each.values()) for each in printed["facts"]] == facts
     assert [x.code for x in find_container_notes(stack)] == ["image-contents", "stop-signal"]
@@ -79,7 +79,7 @@ def test_nginx_drains_only_if_its_image_sets_the_signal(
 ) -> None:
     # SIGTERM is the fast shutdown of nginx. The official image sets SIGQUIT.
     stack = build(tmp_path, f'{lines}\nCMD ["nginx"]', {})
-    stop = infer_stop_behavior(stack, stack.services["web"])
+    stop = infer_stop_behavior(stack.services["web"])
     assert (stop and stop.outcome) == outcome
 
 
@@ -98,7 +98,7 @@ def test_stop_is_a_guess_if_a_handler_or_a_parent_is_unknown(
     settings: str, guessed: list[str], codes: list[str]
 ) -> None:
     stack = parse_services(f"web: {{image: a, {settings}}}")
-    guesses = iter_container_guesses(stack, stack.services["web"], "web")
+    guesses = iter_container_guesses(stack.services["web"], "web")
     assert [each.values[0] for each in guesses] == guessed
     assert [each.code for each in find_container_notes(stack)] == codes
 
@@ -107,14 +107,14 @@ def test_only_configuration_folders_of_an_image_are_searched_for_addresses(tmp_p
     files = dict.fromkeys(["etc/a.conf", "etc/a.png", "src/b.conf", "in/c.conf", "in/c.png"], "x")
     dockerfile = "FROM debian\nCOPY etc /etc/shop\nCOPY src /app"
     stack = build(tmp_path, dockerfile, files, volumes=["./in:/mounted"])
-    found = read_config_files(stack, stack.services["web"])
+    found = read_config_files(stack.services["web"])
     assert [Path(each.path).name for each in found] == ["a.conf", "c.conf"]
 
 
 def test_option_that_a_build_step_edits_is_read(tmp_path: Path) -> None:
     edit = "sed -i 's/pm.max_children = 5/pm.max_children = 17/' /usr/local/etc/php-fpm.d/www.conf"
     stack = build(tmp_path, f"FROM php:8-fpm\nRUN {edit}", {})
-    assert list(read_service_options(stack, stack.services["web"]).values.values()) == [17]
+    assert list(read_service_options(stack.services["web"]).values.values()) == [17]
 
 
 @pytest.mark.parametrize(

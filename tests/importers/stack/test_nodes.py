@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from netsim.importers.stack.draft import ScenarioDraft
 from netsim.importers.stack.nodes import (
-    AssumedNodes,
     estimate_cluster_nodes,
     list_unschedulable_services,
 )
@@ -16,16 +16,20 @@ WORKER = constrain("node.role == worker")
 
 def estimate(
     *settings: str, size: tuple[int, int] | None = None, managers: int | None = None
-) -> AssumedNodes:
+) -> ScenarioDraft:
     """Return the nodes for the services s0, s1 and so on, which have these settings."""
     services = (f"s{index}: {{image: a, {each}}}" for index, each in enumerate(settings))
     return estimate_cluster_nodes(parse_services(*services), size, managers)
 
 
-def count_roles(nodes: AssumedNodes) -> tuple[int, ...]:
+def count_roles(nodes: ScenarioDraft) -> tuple[int, ...]:
     """Return the numbers of managers and workers."""
-    groups = nodes.groups.values()
+    groups = nodes.nodes.values()
     return tuple(sum(x["count"] for x in groups if x.get("role") == r) for r in ("manager", None))
+
+
+def get_min_cores(nodes: ScenarioDraft) -> int:
+    return next(int(each.low) for each in nodes.assumptions if each.path[2] == "cores")
 
 
 def reserve(cpus: float, replicas: int = 1) -> str:
@@ -88,13 +92,13 @@ def test_assumed_nodes_have_room_for_the_reservations(
     settings: list[str], count: int, cores: int, min_cores: int
 ) -> None:
     nodes = estimate(*settings)
-    assert (sum(count_roles(nodes)), nodes.min_cores) == (count, min_cores)
-    assert {each["cores"] for each in nodes.groups.values()} == {cores}
+    assert (sum(count_roles(nodes)), get_min_cores(nodes)) == (count, max(2, min_cores))
+    assert {each["cores"] for each in nodes.nodes.values()} == {cores}
 
 
 def test_given_cpus_are_kept_even_if_the_reservations_need_more() -> None:
     nodes = estimate(constrain(deploy=reserve(6)), size=(3, 2))
-    assert nodes.groups == {"node": {"count": 3, "role": "manager", "cores": 2}}
+    assert nodes.nodes == {"node": {"count": 3, "role": "manager", "cores": 2}}
 
 
 def test_constraints_that_no_node_can_meet_make_a_service_unschedulable() -> None:
@@ -115,14 +119,14 @@ def test_services_on_one_host_give_it_all_their_labels() -> None:
         constrain("node.hostname == ant", "node.labels.gpu == yes"),
         constrain("node.id == x_1"),
     )
-    group = nodes.groups["node"]
+    group = nodes.nodes["node"]
     assert group["hostnames"] == ["ant", "node-with-id-x-1"]
     assert group["labels"] == {"disk": ["ssd", "other", "other"], "gpu": ["yes", "other", "other"]}
 
 
 def test_hostname_like_a_generated_name_goes_to_the_node_of_that_name() -> None:
     nodes = estimate(constrain("node.hostname == node-2", "node.labels.disk == ssd"))
-    group = nodes.groups["node"]
+    group = nodes.nodes["node"]
     assert group["hostnames"] == ["node-1", "node-2"]
     assert group["labels"] == {"disk": ["other", "ssd", "other"]}
 
@@ -132,35 +136,35 @@ def test_hostname_in_one_group_is_not_generated_for_another() -> None:
         constrain("node.hostname == manager-1", "node.role == worker"),
         constrain("node.role == manager"),
     )
-    assert nodes.groups["worker"]["hostnames"] == ["manager-1"]
-    assert "manager" not in nodes.groups
+    assert nodes.nodes["worker"]["hostnames"] == ["manager-1"]
+    assert "manager" not in nodes.nodes
 
 
 def test_label_of_replicas_is_on_every_node_that_may_have_it() -> None:
     replicated = constrain("node.labels.tier == web", deploy="replicas: 2")
     nodes = estimate(replicated)
-    assert nodes.groups["node"]["labels"] == {"tier": "web"}
-    assert nodes.label_choices == {
+    assert nodes.nodes["node"]["labels"] == {"tier": "web"}
+    assert nodes.choices == {
         ("nodes", "node", "labels", "tier"): ["web", ["web", "other", "other"]]
     }
-    labels = estimate(replicated, constrain("node.labels.tier != web")).groups["node"]["labels"]
+    labels = estimate(replicated, constrain("node.labels.tier != web")).nodes["node"]["labels"]
     assert sorted(labels["tier"]) == ["other", "web", "web"]
 
 
 def test_nodes_with_other_engine_labels_form_another_group() -> None:
-    groups = estimate(constrain("engine.labels.os == a")).groups.values()
+    groups = estimate(constrain("engine.labels.os == a")).nodes.values()
     assert [(x["count"], x.get("engine_labels")) for x in groups] == [(1, {"os": "a"}), (2, None)]
 
 
 def test_global_service_reserves_its_cpus_on_every_node() -> None:
     everywhere = "deploy: {mode: global, resources: {reservations: {cpus: '2'}}}"
     # The last task finds 2 CPUs taken on each node, and needs 5 more.
-    assert estimate(everywhere, constrain(deploy=reserve(5))).min_cores == 7
+    assert get_min_cores(estimate(everywhere, constrain(deploy=reserve(5)))) == 7
 
 
 def test_groups_are_named_after_their_roles_and_get_only_their_own_labels() -> None:
     nodes = estimate(constrain("node.role == worker", "node.labels.a == x", deploy="replicas: 2"))
-    assert nodes.groups == {
+    assert nodes.nodes == {
         "manager": {"count": 3, "role": "manager", "cores": 4},
         "worker": {"count": 2, "cores": 4, "labels": {"a": "x"}},
     }

@@ -355,7 +355,7 @@ def test_flag_overrides_a_file_which_overrides_a_variable(
 ) -> None:
     common = "working_dir: /app, volumes: ['.:/app'], environment: [WEB_CONCURRENCY=3]"
     stack = read_services_with_files(tmp_path, files, f"web: {{image: a, {common}, {settings}}}")
-    assert read_service_options(stack, stack.services["web"]).values == {"workers": workers}
+    assert read_service_options(stack.services["web"]).values == {"workers": workers}
 
 
 def test_variables_identify_only_an_unknown_program_or_a_store_of_the_same_kind() -> None:
@@ -380,7 +380,7 @@ def test_facts_of_a_built_image_have_their_lines(tmp_path: Path) -> None:
     lines = ["FROM python", "ENV WEB_CONCURRENCY=3", 'CMD ["gunicorn", "a"]', "HEALTHCHECK NONE"]
     web = "web: {image: a, build: ., init: true, stop_signal: SIGINT}"
     stack = read_services_with_files(tmp_path, {"Dockerfile": "\n".join(lines)}, web)
-    assert list_container_facts(stack, stack.services["web"]) == [
+    assert list_container_facts(stack.services["web"]) == [
         ("dockerfile", "Dockerfile", "stack.yml", 2),
         ("program", "gunicorn", "Dockerfile", 3),
         ("workers", 3, "Dockerfile", 2),
@@ -396,7 +396,5 @@ def test_only_an_unreadable_health_check_of_an_application_is_a_guess() -> None:
         "api: {image: a, healthcheck: {test: curl localhost}}",
         "db: {image: postgres, healthcheck: {test: ./check.sh}}",
     )
-    guesses = [
-        x for n, each in stack.services.items() for x in iter_container_guesses(stack, each, n)
-    ]
+    guesses = [x for n, each in stack.services.items() for x in iter_container_guesses(each, n)]
     assert [(each.kind, each.subject) for each in guesses] == [("check", "web")]

@@ -272,7 +272,7 @@ def test_client_has_one_call_to_the_set_whose_members_cost_the_same() -> None:
     imported = import_parsed_stack(stack)
 
     call, replication = imported.service_calls
-    assert (call.to, call.kind, call.client_options) == ("m1", "request", {"maxPoolSize": "9"})
+    assert (call.to, call.kind, call.client_options) == ("m1", "request", {"maxPoolSize": 9})
     assert (replication.to, replication.kind) == ("m2", "background")
     assert imported.draft.services["m2"]["work"] == imported.draft.services["m1"]["work"]
     assert "m2" in {each.subject for each in imported.assumptions}

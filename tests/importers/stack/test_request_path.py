@@ -213,22 +213,15 @@ def test_strongest_evidence_takes_a_service_off_the_path() -> None:
         "kafka-ui: {image: a, environment: [A_HOST=deployer]}",
         "deployer: {image: a}",
     )
-    assert find_auxiliary_services(stack, infer_calls(stack)) == {
-        "blog": "role",
-        "stats": "image",
-        "ci": "mount",
-        "kafka-ui": "name",
-        "deployer": "name",
-    }
+    auxiliary = find_auxiliary_services(stack, infer_calls(stack))
+    assert auxiliary == ["blog", "stats", "ci", "kafka-ui", "deployer"]
 
 
-@pytest.mark.parametrize(("is_external", "evidence"), [(False, "backends"), (True, None)])
-def test_proxy_of_tools_serves_users_only_on_a_shared_network(
-    evidence: str | None, *, is_external: bool
-) -> None:
+@pytest.mark.parametrize("is_external", [False, True])
+def test_proxy_of_tools_serves_users_only_on_a_shared_network(*, is_external: bool) -> None:
     rest = f"networks: {{default: {{external: {is_external}}}}}"
     stack = parse_services(TRAEFIK, f"grafana: {{image: grafana/grafana, {ROUTER}}}", rest=rest)
-    assert find_auxiliary_services(stack, infer_calls(stack)).get("lb") == evidence
+    assert ("lb" in find_auxiliary_services(stack, infer_calls(stack))) != is_external
 
 
 def test_name_of_a_store_needs_other_evidence() -> None:

@@ -32,7 +32,7 @@ def test_short_port_syntax(text: str, expected: object) -> None:
     if isinstance(found, str):
         assert found == expected
     else:
-        assert [(each.published, each.target, each.protocol) for each in found.ports] == expected
+        assert [(x["published"], x["target"], x["protocol"]) for x in found.ports] == expected
 
 
 def test_memory_is_in_powers_of_1024() -> None:
@@ -79,7 +79,7 @@ def test_colon_makes_an_empty_variable_count_as_unset(
     words = [f"${{{name}{operator}other}}" for name in ("SET", "EMPTY", "UNSET")]
     stack = parse_services(f"web: {{image: a, command: {words}}}", SET="set", EMPTY="")
     assert [node.value for node in stack.services["web"].arguments] == texts
-    assert stack.variables.missing_required_variables == missing
+    assert [name for name, x in stack.variables.missing_variables.items() if x] == missing
     assert len(list_refusals(stack)) == len(missing)
 
 
@@ -183,9 +183,8 @@ def test_variables_are_sorted_into_set_unset_defaulted_and_required() -> None:
         TAG="7",
     )
     assert dict(stack.variables.substituted) == {("stack.yml", 2): {"TAG": "7"}}
-    assert list(stack.variables.unset_variables) == ["HOST", "DATA"]
+    assert stack.variables.missing_variables == {"HOST": False, "DATA": True}
     assert list(stack.variables.defaulted_variables) == ["COUNT"]
-    assert stack.variables.missing_required_variables == ["DATA"]
 
 
 def test_only_a_specific_address_of_a_port_gets_a_warning() -> None:

@@ -52,7 +52,7 @@ def test_text_that_looks_like_another_type_is_quoted() -> None:
 def test_each_key_of_a_call_is_written() -> None:
     calls = [
         call("db", count=3, share=0.25, connection={"pool": 7}),
-        call("mongo1", client="mongodb", client_options={"maxPoolSize": "9"}),
+        call("mongo1", client="mongodb", client_options={"maxPoolSize": 9}),
         call("blog_api", shared_name="api"),
     ]
     sets = {"rs0": {"members": ["mongo1", "mongo2"]}}
@@ -151,18 +151,13 @@ def test_settings_of_the_swarm_the_outside_and_the_queues_are_written() -> None:
     assert {key: scenario[key] for key in sections} == sections
 
 
-def test_measurement_is_a_comment_on_its_own_key_until_it_is_removed() -> None:
-    draft = ScenarioDraft({}, {"web": {"work": {"cpu": "2ms"}, "memory": "9MiB"}})
-    comments = {"services.web.work.cpu": "from traces", "services.web.memory": "from Docker"}
-    draft.measurement_comment_by_path |= comments
+def test_measured_rate_has_a_comment_above_its_workload() -> None:
+    draft = ScenarioDraft({}, load={"a": {"rate": "1/s"}, "b": {"rate": "2/s"}})
+    draft.rate_comments["b"] = "measured"
 
-    def list_comments() -> list[str]:
-        (block,) = (each for each in format_blocks(draft) if each.name == "services.web")
-        return [line.partition("# ")[2] for line in block.lines[1:]]
+    (block,) = (each for each in format_blocks(draft) if each.name == "load")
 
-    assert list_comments() == ["from traces", "from Docker"]
-    draft.remove_comments("services.web.work")
-    assert list_comments() == ["", "from Docker"]
+    assert block.lines[1:] == ("  a: {rate: 1/s}", "  # measured", "  b: {rate: 2/s}")
 
 
 def test_measured_shares_and_a_single_route_are_not_assumed() -> None:

@@ -11,10 +11,11 @@ from netsim.core.formatting import format_count
 from netsim.importers.live.api_models import RecordedNode, RecordedSwarm
 from netsim.importers.live.as_stack import strip_stack_prefixes
 from netsim.importers.logs.traffic import Traffic
+from netsim.importers.stack.translate import NODE_LOCAL_NETWORKS
 from netsim.scenario.ignore_rules import NETSIM_EXTENSION_KEY
 from netsim.scenario.programs import find_well_known_image_name
 
-_LABEL_CONSTRAINT_PATTERN = re.compile(r"(node|engine)\.labels\.([^\s=!]+)(?:\s*([=!]=)\s*(.*))?")
+_LABEL_KEY_PATTERN = re.compile(r"((?:node|engine)\.labels\.)(.+)", re.IGNORECASE)
 
 
 class _NamePlaceholders(dict[tuple[str, str], str]):
@@ -97,19 +98,8 @@ def _anonymize_node(node: RecordedNode, names: _NamePlaceholders) -> RecordedNod
 
 
 def _anonymize_network_name(name: str, names: _NamePlaceholders) -> str:
-    return (
-        name
-        if name in ("host", "bridge", "none", "ingress")
-        else names.get_placeholder("network", name)
-    )
-
-
-def _anonymize_network(settings: Mapping[str, Any], names: _NamePlaceholders) -> dict[str, Any]:
-    return (
-        {**settings, "name": _anonymize_network_name(settings["name"], names)}
-        if "name" in settings
-        else dict(settings)
-    )
+    is_predefined = name in (*NODE_LOCAL_NETWORKS, "ingress")
+    return name if is_predefined else names.get_placeholder("network", name)
 
 
 def _anonymize_service(
@@ -180,17 +170,17 @@ def _anonymize_address(text: str, hosts: Mapping[str, str]) -> str:
 
 
 def _anonymize_constraint(text: str, names: _NamePlaceholders) -> str:
-    match = _LABEL_CONSTRAINT_PATTERN.fullmatch(text.strip())
-    if match is not None:
-        key = f"{match[1]}.labels.{names.get_placeholder('label', match[2])}"
-        return (
-            f"{key} {match[3]} {names.get_placeholder('value', match[4].strip())}"
-            if match[3]
-            else key
-        )
-    key, operator, value = re.match(r"([\w.]+)\s*([=!]=)?\s*(.*)", text.strip()).groups()  # type: ignore[union-attr]
-    return (
-        f"{key} {operator} {names.get_placeholder('node', value)}"
-        if key == "node.hostname"
-        else text
-    )
+    """Replace the label or the hostname in a constraint, or in the key of a preference."""
+    key, *comparison = map(str.strip, re.split("([=!]=)", text, maxsplit=1))
+    label = _LABEL_KEY_PATTERN.fullmatch(key)
+    if label:
+        key = label[1] + names.get_placeholder("label", label[2])
+    elif key.lower() != "node.hostname":
+        return text
+    if comparison:
+        comparison[1] = names.get_placeholder("value" if label else "node", comparison[1])
+    return " ".join([key, *comparison])
+
+
+def _anonymize_network(settings: Mapping[str, Any], names: _NamePlaceholders) -> dict[str, Any]:
+    return {k: _anonymize_network_name(x, names) if k == "name" else x for k, x in settings.items()}

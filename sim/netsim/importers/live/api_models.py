@@ -20,10 +20,11 @@ from netsim.importers.live.redact import (
     drop_secret_labels,
 )
 from netsim.importers.live.service_specs import (
-    STACK_NAMESPACE_LABEL,
+    get_stack_name,
     list_attachments,
     parse_services_response,
 )
+from netsim.importers.stack.overlay_options import MTU_OPTION
 
 _SERVICE_NAME_LABEL = "com.docker.swarm.service.name"
 #: Ethernet, IPv4 and TCP (with timestamps) headers of one segment.
@@ -179,38 +180,23 @@ def parse_networks_response(
     """
     networks: dict[str, tuple[str, dict[str, Any]]] = {}
     for item in response:
-        settings: dict[str, Any] = {}
+        options = item.get("Options") or {}
+        ranges = (item.get("IPAM") or {}).get("Config") or ()
+        settings = {
+            "driver": item["Driver"] != "overlay" and f"{item['Driver']} (swarm scope)",
+            "internal": item.get("Internal"),
+            "attachable": item.get("Attachable"),
+            "driver_opts": {x: str(options[x]) for x in ("encrypted", MTU_OPTION) if x in options},
+            "ipam": ranges and {"config": [{"subnet": each.get("Subnet")} for each in ranges]},
+        }
         if item["Scope"] != "swarm":
             settings = {"external": True, "name": item["Name"]}
-        elif item["Driver"] != "overlay":
-            settings["driver"] = f"{item['Driver']} (swarm scope)"
-        options = item.get("Options") or {}
-        kept = {
-            key: str(options[key])
-            for key in ("encrypted", "com.docker.network.driver.mtu")
-            if key in options
-        }
-        if settings.get("external") is None:
-            settings |= {key.lower(): True for key in ("Internal", "Attachable") if item.get(key)}
-            settings |= {"driver_opts": kept} if kept else {}
-            subnets = [
-                {"subnet": config["Subnet"]}
-                for config in (item.get("IPAM") or {}).get("Config") or ()
-            ]
-            settings |= {"ipam": {"config": subnets}} if subnets else {}
-        networks[item["Id"]] = (item["Name"], settings)
+        networks[item["Id"]] = item["Name"], {key: x for key, x in settings.items() if x}
     return networks
 
 
-def _list_stack_names(response: Iterable[Mapping[str, Any]]) -> list[str]:
-    """Return the names of the stacks that the services belong to."""
-    return sorted(
-        {
-            name
-            for item in response
-            if (name := (item["Spec"].get("Labels") or {}).get(STACK_NAMESPACE_LABEL))
-        }
-    )
+def _list_stack_names(services: Iterable[Mapping[str, Any]]) -> list[str]:
+    return sorted({get_stack_name(each["Spec"]) for each in services} - {""})
 
 
 def add_running_tasks(
@@ -258,14 +244,9 @@ def parse_stats_response(response: Mapping[str, Any]) -> ContainerStatsSample | 
     interfaces = (response.get("networks") or {}).values()
     received, sent = (
         sum(
-            max(
-                0,
-                interface[f"{direction}_bytes"]
-                - ETHERNET_IP_TCP_HEADER_BYTES * interface[f"{direction}_packets"],
-            )
-            for interface in interfaces
+            count_payload_bytes(each[f"{way}_bytes"], each[f"{way}_packets"]) for each in interfaces
         )
-        for direction in ("rx", "tx")
+        for way in ("rx", "tx")
     )
     memory = response.get("memory_stats", {})
     stats = memory.get("stats") or {}
@@ -273,3 +254,8 @@ def parse_stats_response(response: Mapping[str, Any]) -> ContainerStatsSample | 
     return ContainerStatsSample(
         at, usage / 1e9, received, sent, max(0, memory.get("usage", 0) - cached)
     )
+
+
+def count_payload_bytes(total_bytes: float, packets: float) -> int:
+    """Return the bytes of an interface's counter without the headers of its packets."""
+    return max(0, int(total_bytes - ETHERNET_IP_TCP_HEADER_BYTES * packets))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections import Counter
+from copy import deepcopy
 from typing import Any
 
 from netsim.importers.live.api_models import RecordedSwarm
@@ -46,13 +47,10 @@ def convert_swarm_to_stack(swarm: RecordedSwarm) -> Stack:
             for net, settings in settings.get("networks", {}).items()
             if net in networks
         }
-        values = {**settings, "networks": own}
+        values = deepcopy(settings) | {"networks": own}
         if away:
-            deploy = dict(values.get("deploy") or {})
-            placement = dict(deploy.get("placement") or {})
-            rules = [f"node.hostname != {item}" for item in away]
-            placement["constraints"] = [*(placement.get("constraints") or ()), *rules]
-            values["deploy"] = {**deploy, "placement": placement}
+            placement = values.setdefault("deploy", {}).setdefault("placement", {})
+            placement.setdefault("constraints", []).extend(f"node.hostname != {x}" for x in away)
         tree["services"][services[name]] = {key: value for key, value in values.items() if value}
         for volume in settings.get("volumes", ()):
             if volume["type"] == "volume" and "source" in volume:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 
@@ -37,11 +37,11 @@ class Destination(NamedTuple):
 def list_destinations(draft: ScenarioDraft, proxies: Collection[str]) -> list[Destination]:
     """Return each route of the entry points that split their requests, and each other workload."""
     destinations = []
-    for workload, settings in draft.load.items():
+    for workload in draft.external_load:
         entry = _get_entry_point(draft, workload)
-        if settings["from"] != "outside" or entry not in draft.services:
+        if entry not in draft.services:
             continue
-        routes: Any = draft.services[entry].get("routes") or {}
+        routes = draft.services[entry].get("routes") or {}
         starts = {
             name: _list_members(draft, entry, x["calls"][0]["to"]) for name, x in routes.items()
         }
@@ -67,10 +67,7 @@ def _list_members(draft: ScenarioDraft, proxy: str, callee: str) -> list[str]:
 
 
 def _list_backends(draft: ScenarioDraft, proxy: str) -> list[str]:
-    routes: Any = draft.services.get(proxy, {}).get("routes") or {}
-    callees = [call["to"] for route in routes.values() for call in route.get("calls", ())]
-    callees += [call.to for call in draft.calls.get(proxy, ()) if not call.client]
-    return [member for callee in callees for member in _list_members(draft, proxy, callee)]
+    return [x for callee in draft.list_callees(proxy) for x in _list_members(draft, proxy, callee)]
 
 
 def divide_requests(
@@ -158,7 +155,7 @@ def _write_shares(
         entry = _get_entry_point(draft, workload)
         if workload not in by_workload:
             del draft.load[workload]
-            draft.remove_comments(f"load.{workload}")
+            draft.remove_assumptions(f"load.{workload}")
             draft.header_comment_sentences.append(f"The log has no requests to {entry}")
             continue
         rps = by_workload[workload] * rps_per_request
@@ -169,7 +166,7 @@ def _write_shares(
 
 
 def _write_route_shares(draft: ScenarioDraft, proxy: str, counts: Mapping[str, float]) -> None:
-    routes: Any = draft.services[proxy].setdefault("routes", {})
+    routes = draft.services[proxy].setdefault("routes", {})
     # Without routes, the proxy has one backend, which its default calls reach.
     counts = {route or "/": count for route, count in counts.items()}
     for route, share in format_shares(dict.fromkeys(routes, 0.0) | counts).items():

@@ -105,10 +105,7 @@ def split_into_load_levels(
     A steady load gives one level, and a ramp test or a day in Prometheus gives several. Nothing is
     yielded if the recording has no request counts for the time of the samples.
 
-    Args:
-        recording: The recording.
-        service: The service's name in Docker.
-        available_cpus: The most CPUs that one of its tasks can use.
+    `service` is its name in Docker, and `available_cpus` the most that one task can use.
     """
     traffic = recording.traffic
     period = recording.find_period_with_requests()

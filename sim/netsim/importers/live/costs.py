@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any
 
 import numpy as np
 
 from netsim.core.time_units import PS_PER_S
-from netsim.core.units import format_exact_duration, parse_duration
+from netsim.core.units import parse_duration
+from netsim.importers.durations import build_distribution, format_seconds
 from netsim.importers.live.cost_fit import (
     CpuCost,
     CpuUsageAtLoad,
@@ -129,11 +129,8 @@ def measure_services(
         if not any(loads):
             rps = rates[name] / calls
             totals = np.array([[1], [rps / tasks], [usage.cores / tasks]]) * usage.seconds
-            levels = [
-                CpuUsageAtLoad(
-                    totals[0], totals[1], totals[2], recordings[-1].get_max_cpus_per_task(full)
-                )
-            ]
+            max_cpus = recordings[-1].get_max_cpus_per_task(full)
+            levels = [CpuUsageAtLoad(totals[0], totals[1], totals[2], max_cpus)]
             basis = f"{usage.cores:.3g} CPUs used over {usage.seconds:.0f} s at {rps:.4g} req/s"
             basis += "" if is_load_known else " (assumed)"
         cost = _add_connect_cpu_to_upper_bound(fit_cpu_cost(levels, calls, program), program, calls)
@@ -180,25 +177,9 @@ def write_cpu_time(
     The CPU time is lognormal with the coefficient of variation `cv`, or exponential without one.
     """
     cost = service.cost
-    value, low, high = map(format_seconds, (cost.cpu_s, cost.low_s, cost.high_s))
-    work: dict[str, Any] = {"cpu": build_distribution(cost.cpu_s, cv)}
+    bounds = format_seconds(cost.low_s), format_seconds(cost.high_s)
+    cpu = build_distribution(cost.cpu_s, cv)
+    draft.services[name]["work"] = {"cpu": cpu}
+    draft.set_cpu_time(name, cpu, service.basis, bounds, is_fitted=service.is_fitted)
     if cost.wakeup_s:
-        work["wakeup_cpu"] = format_seconds(cost.wakeup_s)
-    draft.services[name]["work"] = work
-    draft.remove_comments(f"services.{name}.work.cpu")
-    path = ("services", name, "work", "cpu", next(iter(work["cpu"])), "mean")
-    draft.record_assumption(path, value, service.basis, (low, high), is_fitted=service.is_fitted)
-
-
-def build_distribution(mean_s: float, cv: float | None) -> dict[str, Any]:
-    """Return a lognormal distribution in scenario notation, or an exponential one without `cv`."""
-    mean = {"mean": format_seconds(mean_s)}
-    return {"exponential": mean} if cv is None else {"lognormal": {**mean, "cv": cv}}
-
-
-def format_seconds(seconds: float) -> str:
-    """Format seconds as a duration for a scenario file, with three significant digits.
-
-    The result is never less than 1 ns.
-    """
-    return format_exact_duration(max(1000, int(float(f"{seconds * PS_PER_S:.3g}"))))
+        draft.services[name]["work"]["wakeup_cpu"] = format_seconds(cost.wakeup_s)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
@@ -74,7 +74,8 @@ def record_swarm(
         with _store_errors(engine):
             _connect_to_daemon(engine, timeout_s)
 
-    engines = [DaemonConnection(item) for item in hosts or [_get_default_host()]]
+    default = os.environ.get("DOCKER_HOST") or os.environ.get("DOCKER_CONTEXT") or ""
+    engines = [DaemonConnection(item) for item in hosts or [default]]
     with ThreadPoolExecutor(len(engines)) as pool:
         list(pool.map(connect, engines))
         swarm = _read_swarm_state(engines)
@@ -101,10 +102,6 @@ def record_swarm(
         swarm.missing.append(f"No CPU usage was measured in {duration_s:g} s; increase --duration")
     swarm.containers.sort(key=lambda container: (container.service, container.name, container.id))
     return swarm
-
-
-def _get_default_host() -> str:
-    return os.environ.get("DOCKER_HOST") or os.environ.get("DOCKER_CONTEXT") or ""
 
 
 def _connect_to_daemon(engine: DaemonConnection, timeout_s: float) -> None:
@@ -223,14 +220,9 @@ def describe_connection_error(error: BaseException) -> str:
     return "the connection was closed"
 
 
-def _iter_exception_causes(error: BaseException, depth: int = 0) -> Iterable[BaseException]:
-    if depth < 8:
-        for inner in (
-            *error.args,
-            getattr(error, "reason", None),
-            error.__cause__,
-            error.__context__,
-        ):
-            if isinstance(inner, BaseException):
-                yield from _iter_exception_causes(inner, depth + 1)
-    yield error
+def _iter_exception_causes(error: object, depth: int = 8) -> Iterator[BaseException]:
+    if isinstance(error, BaseException) and depth >= 0:
+        reason = getattr(error, "reason", None)
+        for inner in (*error.args, reason, error.__cause__, error.__context__):
+            yield from _iter_exception_causes(inner, depth - 1)
+        yield error

@@ -4,11 +4,9 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, fields, replace
+from dataclasses import replace
 from ipaddress import IPv4Network
-from typing import Any
 
-from netsim.core.messages import MessageRenderer
 from netsim.importers.live.api_models import RecordedSwarm
 from netsim.importers.live.as_stack import convert_swarm_to_stack, strip_stack_prefixes
 from netsim.importers.live.connections import assume_connection_reuse
@@ -21,7 +19,7 @@ from netsim.importers.live.nodes import (
     list_tasks_by_node,
 )
 from netsim.importers.live.recording import SwarmRecording
-from netsim.importers.live.usage import ContainerUsage, measure_node_usage, measure_service_usage
+from netsim.importers.live.usage import measure_node_usage, measure_service_usage
 from netsim.importers.live.work_fit import Calibration, CalibrationRunResult
 from netsim.importers.stack.importer import ImportedStack, import_parsed_stack
 from netsim.importers.stack.include import read_stack_with_env_files
@@ -34,41 +32,12 @@ from netsim.scenario.ignore_rules import NETSIM_EXTENSION_KEY
 USUAL_INGRESS_SUBNET = IPv4Network("10.0.0.0/24")
 
 
-@dataclass(slots=True)
-class ImportedSwarm(ImportedStack):
-    """An imported swarm with its measurements.
-
-    Attributes:
-        usage_by_service_and_node: The resource usage by service and by node.
-        missing: A sentence about each part of the data that could not be collected.
-    """
-
-    usage_by_service_and_node: tuple[dict[str, ContainerUsage], dict[str, ContainerUsage]] = (
-        {},
-        {},
-    )
-    missing: tuple[str, ...] = ()
-
-    def to_dict(self, render: MessageRenderer | None = None) -> dict[str, Any]:
-        """Return the data that `netsim import --format json` prints.
-
-        `render` converts the message of each finding (a problem that the import found) to English
-        text.
-        """
-        services, nodes = (
-            {name: usage.to_dict() for name, usage in usages.items()}
-            for usages in self.usage_by_service_and_node
-        )
-        measured = {"services": services, "nodes": nodes, "missing": list(self.missing)}
-        return {**ImportedStack.to_dict(self, render), "measured": measured}
-
-
-def _apply_recorded_nodes(plain: ImportedStack, swarm: RecordedSwarm) -> None:
+def _apply_recorded_nodes(imported: ImportedStack, swarm: RecordedSwarm) -> None:
     """Replace the assumed nodes of an imported stack with those of a swarm."""
-    draft = plain.draft
+    draft = imported.draft
     draft.nodes, remarks = build_node_groups(swarm)
     draft.choices = {path: each for path, each in draft.choices.items() if path[0] != "nodes"}
-    draft.remove_comments("nodes")
+    draft.remove_assumptions("nodes")
     prefix = f"node.hostname == {NODE_ID_HOSTNAME_PREFIX}"
     by_id = {prefix + node.id: f"node.hostname == {node.hostname}" for node in swarm.nodes}
     for settings in draft.services.values():
@@ -77,7 +46,9 @@ def _apply_recorded_nodes(plain: ImportedStack, swarm: RecordedSwarm) -> None:
             rules = (by_id.get(rule, rule) for rule in placement["constraints"])
             placement["constraints"] = [rule for rule in rules if not rule.startswith(prefix)]
     # The labels of the nodes are known.
-    plain.findings = [finding for finding in plain.findings if finding.code != "missing-node-label"]
+    imported.findings = [
+        finding for finding in imported.findings if finding.code != "missing-node-label"
+    ]
     draft.header_comment_sentences[:0] = remarks
     _move_ingress_network(draft.networks)
     engine = find_most_common_engine_release(swarm)
@@ -99,12 +70,12 @@ def _move_ingress_network(networks: dict[str, object]) -> None:
         networks.setdefault("routing-mesh", {"ingress": True})
 
 
-def _copy_unmodeled_options(plain: ImportedStack) -> None:
+def _copy_unmodeled_options(imported: ImportedStack) -> None:
     """Keep the notes on options in a scenario that has no stack file to read them from."""
-    for name, service in plain.stack.services.items():
+    for name, service in imported.stack.services.items():
         nodes = service.get_scalars_at_path(NETSIM_EXTENSION_KEY, "unmodeled_options")
-        if nodes and plain.names[name] in plain.draft.services:
-            settings = plain.draft.services[plain.names[name]]
+        if nodes and imported.names[name] in imported.draft.services:
+            settings = imported.draft.services[imported.names[name]]
             settings["unmodeled_options"] = [node.value for node in nodes]
 
 
@@ -115,7 +86,7 @@ def import_swarm(
     load: float | None = None,
     env_files: Sequence[str | os.PathLike[str]] = (),
     simulate: Callable[[str, float], CalibrationRunResult | None] = lambda text, rps: None,
-) -> ImportedSwarm:
+) -> ImportedStack:
     """Build a scenario from the recorded state of a swarm.
 
     Args:
@@ -143,21 +114,18 @@ def import_swarm(
         if sources
         else convert_swarm_to_stack(swarm)
     )
-    plain = import_parsed_stack(stack, cluster, known, files)
-    draft = plain.draft
+    imported = import_parsed_stack(stack, cluster, known, files)
+    draft = imported.draft
     if swarm.nodes:
-        _apply_recorded_nodes(plain, swarm)
+        _apply_recorded_nodes(imported, swarm)
     draft.header_comment_sentences[:0] = swarm.missing
     names = {
-        full: plain.names.get(full if stack.parts else short, short)
+        full: imported.names.get(full if stack.parts else short, short)
         for full, short in strip_stack_prefixes(swarm, list(swarm.services)).items()
     }
     draft.tasks_by_node = list_tasks_by_node(
-        swarm, {full: name for full, name in names.items() if name in plain.services}
+        swarm, {full: name for full, name in names.items() if name in imported.services}
     )
-    usages = {
-        names[full]: usage for full, usage in measure_service_usage(swarm).items() if full in names
-    }
     apply_recorded_load(draft, recordings[-1], load)
     for full, count in swarm.running_tasks.items():
         deployed = swarm.services[full].get("deploy", {}).get("replicas")
@@ -167,23 +135,28 @@ def import_swarm(
                 f"{names[full]} has 0 replicas here, because none was running"
             )
     if not sources:
-        plain.is_standalone = True
+        imported.is_standalone = True
         draft.services = {
-            name: plain.services.get(name, {}) | draft.services.get(name, {})
-            for name in (*plain.services, *draft.services)
+            name: imported.services.get(name, {}) | draft.services.get(name, {})
+            for name in (*imported.services, *draft.services)
         }
-        _copy_unmodeled_options(plain)
-        draft.networks = dict(plain.networks)
+        _copy_unmodeled_options(imported)
+        draft.networks = dict(imported.networks)
         draft.calls = {
             name: [replace(item, line=0) for item in calls] for name, calls in draft.calls.items()
         }
-        plain.findings = [finding.model_copy(update={"line": 0}) for finding in plain.findings]
-    imported = ImportedSwarm(
-        **{each.name: getattr(plain, each.name) for each in fields(plain)},
-        usage_by_service_and_node=(usages, measure_node_usage(swarm)),
-        missing=tuple(swarm.missing),
-    )
-    programs = {plain.names[name]: identify_service(each) for name, each in stack.services.items()}
+        imported.findings = [
+            finding.model_copy(update={"line": 0}) for finding in imported.findings
+        ]
+    usages = measure_service_usage(swarm)
+    imported.measured = {
+        "services": {names[full]: x.to_dict() for full, x in usages.items() if full in names},
+        "nodes": {name: usage.to_dict() for name, usage in measure_node_usage(swarm).items()},
+        "missing": swarm.missing,
+    }
+    programs = {
+        imported.names[name]: identify_service(each) for name, each in stack.services.items()
+    }
     services = {name: (full, programs[name]) for full, name in names.items() if name in programs}
     assume_connection_reuse(draft, recordings[0], services)
     measured = measure_services(draft, recordings, services, is_load_known=known is not None)

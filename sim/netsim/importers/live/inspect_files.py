@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from netsim.core.text import recode_to_utf8
+from netsim.importers.compressed import read_head
 from netsim.importers.live.api_models import RecordedSwarm, build_swarm
 from netsim.importers.live.errors import SwarmFileError, SwarmReadError
 from netsim.importers.live.importer import import_swarm
@@ -28,14 +28,7 @@ _INSPECT_OUTPUT_PATTERN = re.compile(
 
 def is_inspect_file(path: Path) -> bool:
     """Return whether a file starts like Docker's description of a service, node or network."""
-    try:
-        if not path.is_file():
-            return False
-        with path.open("rb") as stream:
-            start = recode_to_utf8(stream).read(1024)
-        return _INSPECT_OUTPUT_PATTERN.match(start) is not None
-    except OSError:
-        return False
+    return _INSPECT_OUTPUT_PATTERN.match(read_head(path)) is not None
 
 
 def read_inspect_files(paths: Sequence[Path]) -> RecordedSwarm:
@@ -80,12 +73,7 @@ def import_inspect_files(
 ) -> ImportedStack:
     """Build a scenario from the output of `docker inspect`. CPU times are assumed.
 
-    Args:
-        paths: The files with the output.
-        *stack_files: Stack files that describe the services instead.
-        nodes: The cluster size, such as "3x4", if `paths` describe no nodes.
-        load: The total load in req/s. Defaults to an assumption.
-        env_files: Files with values for the variables in the stack files.
+    `stack_files` describe the services instead. The options are those of `import_stack`.
 
     Raises:
         SwarmReadError: A file is damaged, the services are missing, or the nodes are given twice.

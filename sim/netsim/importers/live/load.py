@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
-from typing import Any, cast
+from typing import Any
 
 from netsim.core.formatting import join_with_conjunction
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_events_per_second, parse_duration, parse_events_per_second
+from netsim.importers.durations import build_distribution, format_seconds
 from netsim.importers.live.api_models import RecordedSwarm
 from netsim.importers.live.backends import divide_requests, list_destinations
-from netsim.importers.live.costs import format_seconds
 from netsim.importers.live.recording import MAX_FRACTION_OUTSIDE_PERIOD, SwarmRecording
 from netsim.importers.live.waits import ResponseTimes, add_response_times, write_fit
 from netsim.importers.logs.periods import PEAK_WINDOW_S, SECONDS_PER_HOUR
 from netsim.importers.logs.saturation import Saturation, find_saturation
-from netsim.importers.logs.traffic import RequestGroup, Traffic
+from netsim.importers.logs.traffic import Traffic
 from netsim.importers.stack.assumed_load import compute_request_rate_by_service
 from netsim.importers.stack.draft import ScenarioDraft
 from netsim.importers.stack.importer import ImportedStack
@@ -81,7 +81,8 @@ def apply_traffic(
     if not (fit and traffic.counts and destinations):
         return
     _report_rates(draft, traffic)
-    overall = _summarize(traffic.busiest.get("")) or ResponseTimes.of_summary(traffic.latency_s)
+    overall = ResponseTimes.of_requests(traffic.busiest[""].times_s) if traffic.busiest else None
+    overall = overall or ResponseTimes.of_summary(traffic.latency_s)
     if saturation := find_saturation(traffic.levels):
         _apply_saturation(draft, saturation)
         overall = ResponseTimes.of_summary(saturation.lightest.latency_s)
@@ -90,9 +91,9 @@ def apply_traffic(
             "The capacity is at least the rate of the test. Showing more takes two levels of load"
         )
     for settings in draft.load.values():
-        cast(Any, settings.get("measured", {})).pop("p50", None)
+        settings.get("measured", {}).pop("p50", None)
     for place in groups or destinations:
-        times = _summarize(groups[place]) if groups else overall
+        times = ResponseTimes.of_requests(groups[place].times_s) if groups else overall
         if times:
             add_response_times(draft, place, times)
     if traffic.is_client_side and overall:
@@ -117,10 +118,6 @@ def _apply_log_filter(imported: ImportedStack, traffic: Traffic) -> Traffic:
                 reason = f"{directive.name} keeps some requests out of the log"
                 return replace(traffic.keep_only_arrivals(reason), rate_caveat=reason)
     return traffic
-
-
-def _summarize(group: RequestGroup | None) -> ResponseTimes | None:
-    return ResponseTimes.of_requests(group.times_s) if group else None
 
 
 def _list_proxy_names(imported: ImportedStack) -> list[str]:
@@ -159,7 +156,7 @@ def _report_rates(draft: ScenarioDraft, traffic: Traffic) -> None:
 def _apply_saturation(draft: ScenarioDraft, saturation: Saturation) -> None:
     """Record the capacity, and the lightest level as the rate of the measured response times."""
     for settings in draft.load.values():
-        if measured := cast(Any, settings.get("measured")):
+        if measured := settings.get("measured"):
             share = parse_events_per_second(settings["rate"]) / draft.external_rps
             measured["rate"] = format_events_per_second(share * saturation.lightest.rps)
             measured["capacity"] = format_events_per_second(share * saturation.capacity_rps)
@@ -182,7 +179,7 @@ def apply_recorded_load(
     """
     traffic = recording.traffic
     rate, when = find_recorded_load(recording)
-    workloads = {name: each for name, each in draft.load.items() if each["from"] == "outside"}
+    workloads = draft.external_load
     served_rps = recording.compute_peak_rps()
     if not served_rps and traffic and rate:
         served_rps = (
@@ -210,7 +207,7 @@ def apply_recorded_load(
             )
         elif load is None and rate:
             dropped = f" and {traffic.dropped:,} that it dropped" if traffic.dropped else ""
-            draft.measurement_comment_by_path[f"load.{name}.rate"] = (
+            draft.rate_comments[name] = (
                 f"measured: {traffic.requests:,} requests {traffic.origin}{dropped}, "
                 f"averaged over {when}"
             )
@@ -273,11 +270,9 @@ def _fit_cpu_time_to_capacity(draft: ScenarioDraft, capacity_rps: float, respons
     scale = capacity_rps / draft.external_rps
     rates = {name: rps * scale for name, rps in compute_request_rate_by_service(draft).items()}
     assumed = {
-        str(each.path[1]): each
+        each.subject: each
         for each in draft.assumptions
-        if each.path[2:4] == ("work", "cpu")
-        and rates.get(str(each.path[1]))
-        and each.path[1] in draft.capacities
+        if each.is_cpu_time and rates.get(each.subject) and each.subject in draft.capacities
     }
     max_cpu_s = {name: min(draft.capacities[name]) / rates[name] for name in assumed}
     utilization = {
@@ -290,11 +285,7 @@ def _fit_cpu_time_to_capacity(draft: ScenarioDraft, capacity_rps: float, respons
     if max_cpu_s[busiest] * CAPACITY_TO_TEST_RATE_RANGE[0] > response_s:
         return
     # Whatever else is assumed, the capacity remains the measured one.
-    draft.assumptions = [
-        each._replace(low=each.value, high=each.value)
-        for each in draft.assumptions
-        if each not in assumed.values()
-    ]
+    draft.assumptions = [x._replace(low=x.value, high=x.value) for x in draft.assumptions]
     for name, old in assumed.items():
         cpu_s = max_cpu_s[name] * min(utilization[name], 0.5)
         bounds = None
@@ -304,9 +295,6 @@ def _fit_cpu_time_to_capacity(draft: ScenarioDraft, capacity_rps: float, respons
             lowest, highest = CAPACITY_TO_TEST_RATE_RANGE
             bounds = format_seconds(cpu_s / highest), format_seconds(cpu_s / lowest)
             reason = f"chosen so that the capacity is the load test's {capacity_rps:.3g} req/s"
-        work: Any = draft.services[name]["work"]
-        work["cpu"] = {"exponential": {"mean": format_seconds(cpu_s)}}
-        draft.record_assumption(
-            old.path, format_seconds(cpu_s), reason, bounds, is_fitted=name == busiest
-        )
+        cpu = build_distribution(cpu_s)
+        draft.set_cpu_time(name, cpu, reason, bounds, is_fitted=name == busiest)
     draft.header_comment_sentences.append(f"The bottleneck is assumed to be the CPU of {busiest}")

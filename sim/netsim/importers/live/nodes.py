@@ -6,6 +6,8 @@ import json
 import re
 from collections.abc import Mapping
 from itertools import count
+from string import ascii_lowercase
+from typing import Any
 
 from netsim.core.units import UnitError, format_memory
 from netsim.importers.live.api_models import RecordedNode, RecordedSwarm
@@ -24,7 +26,7 @@ def build_node_groups(swarm: RecordedSwarm) -> tuple[dict[str, dict[str, object]
     """
     remarks = []
     calls = set(re.findall(r"engine\.labels\.([\w.-]+)", json.dumps(swarm.services)))
-    groups: dict[tuple[object, ...], list[RecordedNode]] = {}
+    groups: dict[tuple[Any, ...], list[RecordedNode]] = {}
     for node in swarm.nodes:
         if node.state != "ready":
             remarks.append(f"Node {node.hostname} is {node.state} and was omitted")
@@ -36,37 +38,26 @@ def build_node_groups(swarm: RecordedSwarm) -> tuple[dict[str, dict[str, object]
                 f"Node {node.hostname} is drained, so a constraint excludes it from every service"
             )
         labels = tuple((key, value) for key, value in node.engine_labels.items() if key in calls)
-        key = (
-            node.role,
-            node.cores,
-            node.memory_bytes,
-            get_engine_version(node),
-            get_kernel_version(node),
-            labels,
-        )
+        versions = get_engine_version(node), get_kernel_version(node)
+        key = node.role, node.cores, node.memory_bytes, *versions, labels
         groups.setdefault(key, []).append(node)
     newest = find_most_common_engine_release(swarm)
     by_name: dict[str, dict[str, object]] = {}
     for (role, cores, memory, engine, kernel, given), nodes in groups.items():
-        same = sum(item.startswith(str(role)) for item in by_name)
-        name = f"{role}-{_format_letter_suffix(same)}" if same else str(role)
-        settings: dict[str, object] = {"count": len(nodes)}
-        if role == "manager":
-            settings["role"] = "manager"
-        settings["cores"] = cores
-        if memory:
-            settings["memory"] = format_memory(float(str(memory)))
-        if kernel:
-            settings["kernel"] = kernel
-        settings["hostnames"] = [node.hostname for node in nodes]
-        labels_here = _merge_labels([node.labels for node in nodes])
-        if labels_here:
-            settings["labels"] = labels_here
-        if given:
-            settings["engine_labels"] = dict(given)  # type: ignore[call-overload]
-        if engine != newest and is_valid_release(str(engine)):
-            settings["engine"] = engine
-        by_name[name] = settings
+        same = sum(item.startswith(role) for item in by_name)
+        settings = {
+            "count": len(nodes),
+            "role": role == "manager" and role,
+            "cores": cores,
+            "memory": memory and format_memory(memory),
+            "kernel": kernel,
+            "hostnames": [node.hostname for node in nodes],
+            "labels": _merge_labels([node.labels for node in nodes]),
+            "engine_labels": dict(given),
+            "engine": engine != newest and is_valid_release(engine) and engine,
+        }
+        name = f"{role}-{_format_letter_suffix(same)}" if same else role
+        by_name[name] = {key: value for key, value in settings.items() if value}
     return by_name, remarks
 
 
@@ -113,11 +104,8 @@ def find_most_common_engine_release(swarm: RecordedSwarm) -> str:
 
 def _format_letter_suffix(number: int) -> str:
     """Convert a zero-based index to letters: 0 is `a`, 25 is `z` and 26 is `aa`."""
-    return (
-        chr(97 + number)
-        if number < 26
-        else _format_letter_suffix(number // 26 - 1) + chr(97 + number % 26)
-    )
+    rounds, index = divmod(number, len(ascii_lowercase))
+    return (_format_letter_suffix(rounds - 1) if rounds else "") + ascii_lowercase[index]
 
 
 def _merge_labels(nodes: list[dict[str, str]]) -> dict[str, object]:

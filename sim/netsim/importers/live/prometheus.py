@@ -14,15 +14,16 @@ import numpy as np
 
 from netsim.core.grouping import group_by_key
 from netsim.importers.live.api_models import (
-    ETHERNET_IP_TCP_HEADER_BYTES,
     ContainerStatsSample,
     RecordedContainer,
     RecordedSwarm,
+    count_payload_bytes,
 )
 from netsim.importers.live.docker_client import describe_connection_error
 from netsim.importers.live.errors import SwarmReadError
 from netsim.importers.logs.traffic import Traffic
 
+QUERY_TIMEOUT_S = 30.0
 _SWARM_LABEL_PREFIX = "container_label_com_docker_swarm_"
 #: The cAdvisor metric for each counter in a sample.
 _CADVISOR_METRICS = {
@@ -43,18 +44,10 @@ _TARGET_PATTERN = re.compile("instance|job|network")
 SamplesByContainer = dict[str, dict[float, float]]
 
 
-def add_prometheus_samples(
-    swarm: RecordedSwarm, url: str, duration_s: float, timeout_s: float = 30.0
-) -> int:
+def add_prometheus_samples(swarm: RecordedSwarm, url: str, duration_s: float) -> int:
     """Add CPU, memory and network usage samples from Prometheus to a recorded swarm.
 
     The samples are cAdvisor metrics. Tasks that were sampled through the Docker API are skipped.
-
-    Args:
-        swarm: The swarm, which is modified in place.
-        url: The base URL of Prometheus.
-        duration_s: How far back to read.
-        timeout_s: The timeout of each query.
 
     Returns:
         The number of tasks for which samples were added.
@@ -66,7 +59,7 @@ def add_prometheus_samples(
     hosts = {node.id: node.hostname for node in swarm.nodes}
     labels: dict[str, dict[str, str]] = {}
     series = {
-        kind: _query_container_metric(url, metric, duration_s, timeout_s, labels)
+        kind: _query_container_metric(url, metric, duration_s, labels)
         for kind, metric in _CADVISOR_METRICS.items()
     }
     if not series["cpu"]:
@@ -88,46 +81,34 @@ def add_prometheus_samples(
             kind: _interpolate_samples(samples.get(name, {}), times)
             for kind, samples in series.items()
         }
-        received, sent = (
-            np.maximum(
-                0, rest[direction] - ETHERNET_IP_TCP_HEADER_BYTES * rest[f"{direction} packets"]
+        samples = []
+        for k, at in enumerate(times):
+            received, sent = (
+                count_payload_bytes(rest[way][k], rest[f"{way} packets"][k])
+                for way in ("received", "sent")
             )
-            for direction in ("received", "sent")
-        )
-        samples = [
-            ContainerStatsSample(
-                at, cpu[at], int(received[k]), int(sent[k]), int(rest["memory"][k])
+            samples.append(
+                ContainerStatsSample(at, cpu[at], received, sent, int(rest["memory"][k]))
             )
-            for k, at in enumerate(times)
-        ]
+        service = values[f"{_SWARM_LABEL_PREFIX}service_name"]
         host = hosts.get(values.get(f"{_SWARM_LABEL_PREFIX}node_id", ""), "")
         identity = values.get("id", name).rpartition("/")[2]
-        swarm.containers.append(
-            RecordedContainer(
-                identity, name, values[f"{_SWARM_LABEL_PREFIX}service_name"], host, samples
-            )
-        )
+        swarm.containers.append(RecordedContainer(identity, name, service, host, samples))
         added += 1
     return added
 
 
-def read_request_counter(
-    url: str, counter: str, duration_s: float, timeout_s: float = 30.0
-) -> Traffic:
+def read_request_counter(url: str, counter: str, duration_s: float) -> Traffic:
     """Read a request counter from Prometheus, and return the number of requests over time.
 
     All time series that match the selector are added up, but a task with several targets only once.
 
-    Args:
-        url: The base URL of Prometheus.
-        counter: A selector such as `traefik_entrypoint_requests_total{entrypoint="web"}`.
-        duration_s: How far back to read.
-        timeout_s: The timeout of the query.
+    `counter` is a selector such as `traefik_entrypoint_requests_total{entrypoint="web"}`.
 
     Raises:
         SwarmReadError: The query fails or returns fewer than two samples.
     """
-    series = [x for x in _query_series(url, counter, duration_s, timeout_s) if x["values"][1:]]
+    series = [x for x in _query_series(url, counter, duration_s) if x["values"][1:]]
     caveat = ""
     alike = group_by_key(
         (frozenset(x for x in each["metric"].items() if not _TARGET_PATTERN.search(x[0])), each)
@@ -136,7 +117,7 @@ def read_request_counter(
     pairs = (pair for group in alike.values() for pair in combinations(group, 2))
     if twins := list(filter(_rise_as_one_counter, pairs)):
         # Replicas behind a round robin count alike too, but they have not started together.
-        starts = _query_series(url, "process_start_time_seconds", duration_s, timeout_s)
+        starts = _query_series(url, "process_start_time_seconds", duration_s)
         start_by_target = {x["metric"].get("instance"): x["values"][-1][1] for x in starts}
         for pair in twins:
             first, second = (start_by_target.get(x["metric"].get("instance")) for x in pair)
@@ -185,7 +166,7 @@ def _rise_as_one_counter(series: Sequence[dict[str, Any]]) -> bool:
 
 
 def _query_container_metric(
-    url: str, metric: str, duration_s: float, timeout_s: float, labels: dict[str, dict[str, str]]
+    url: str, metric: str, duration_s: float, labels: dict[str, dict[str, str]]
 ) -> SamplesByContainer:
     """Query Prometheus for a cAdvisor metric, and return each container's values by timestamp.
 
@@ -195,7 +176,7 @@ def _query_container_metric(
     """
     by_target: dict[str, dict[tuple[object, ...], dict[float, float]]] = {}
     selector = f'{metric}{{{_SWARM_LABEL_PREFIX}service_name!=""}}'
-    for series in _query_series(url, selector, duration_s, timeout_s):
+    for series in _query_series(url, selector, duration_s):
         about = series["metric"]
         labels.setdefault(about["name"], about)
         target = tuple(
@@ -208,9 +189,7 @@ def _query_container_metric(
     return {name: max(targets.values(), key=len) for name, targets in by_target.items()}
 
 
-def _query_series(
-    url: str, selector: str, duration_s: float, timeout_s: float
-) -> list[dict[str, Any]]:
+def _query_series(url: str, selector: str, duration_s: float) -> list[dict[str, Any]]:
     """Query Prometheus for the time series that match a PromQL selector.
 
     Each series contains its samples from the last `duration_s` seconds.
@@ -220,7 +199,7 @@ def _query_series(
     query = f"{selector}[{max(1, round(duration_s))}s]"
     try:
         response = requests.get(
-            f"{url.rstrip('/')}/api/v1/query", {"query": query}, timeout=timeout_s
+            f"{url.rstrip('/')}/api/v1/query", {"query": query}, timeout=QUERY_TIMEOUT_S
         )
         data: Any = response.json()
     except ValueError:

@@ -176,9 +176,5 @@ def _read_versioned_json(path: Path, kind: type) -> Any:
 
 def _format_versioned_json(content: RecordedSwarm | Traffic) -> str:
     data = TypeAdapter(type(content)).dump_python(content, by_alias=True)
-    return (
-        json.dumps(
-            {"netsim-recording": RECORDING_FORMAT_VERSION, **data}, ensure_ascii=False, indent=1
-        )
-        + "\n"
-    )
+    document = {"netsim-recording": RECORDING_FORMAT_VERSION, **data}
+    return json.dumps(document, ensure_ascii=False, indent=1) + "\n"

@@ -56,9 +56,7 @@ def extract_service_addresses(
 ) -> list[tuple[str, str]]:
     """Extract the addresses of known services, without credentials and paths.
 
-    Args:
-        pairs: The name and value of each variable or option.
-        known: The lowercase names and aliases of all services.
+    `pairs` are names and values, and `known` has the lowercase names and aliases of all services.
     """
     named = []
     for key, text in pairs:

@@ -8,7 +8,8 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from netsim.core.units import format_decimal
-from netsim.importers.live.costs import MeasuredService, build_distribution
+from netsim.importers.durations import build_distribution
+from netsim.importers.live.costs import MeasuredService
 from netsim.importers.logs.traffic import Traffic
 from netsim.importers.stack.draft import ScenarioDraft
 

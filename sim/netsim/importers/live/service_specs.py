@@ -22,7 +22,6 @@ from netsim.importers.stack.not_modeled import is_runtime_variable
 from netsim.scenario.health_commands import redact_health_command
 from netsim.scenario.programs import identify_program
 
-STACK_NAMESPACE_LABEL = "com.docker.stack.namespace"
 _MODE_BY_SPEC_KEY = {"ReplicatedJob": "replicated-job", "GlobalJob": "global-job"}
 #: The name and the settings of each network, by its ID.
 Networks = Mapping[str, tuple[str, Mapping[str, Any]]]
@@ -46,9 +45,13 @@ def list_attachments(spec: Mapping[str, Any]) -> list[Mapping[str, Any]]:
     return spec["TaskTemplate"].get("Networks") or spec.get("Networks") or []
 
 
+def get_stack_name(spec: Mapping[str, Any]) -> str:
+    """Return the name of the stack that a service belongs to, or "" if it has none."""
+    return str((spec.get("Labels") or {}).get("com.docker.stack.namespace", ""))
+
+
 def _strip_stack_prefix(spec: Mapping[str, Any]) -> str:
-    namespace = (spec.get("Labels") or {}).get(STACK_NAMESPACE_LABEL, "")
-    return str(spec["Name"]).removeprefix(f"{namespace}_")
+    return str(spec["Name"]).removeprefix(f"{get_stack_name(spec)}_")
 
 
 def _convert_service(

@@ -270,10 +270,7 @@ def _scale_to_lognormal(cv: float, normals: Any) -> Any:
 def compute_elapsed_s_under_cpu_limit(work: Any, start_s: Any, cores: float) -> Any:
     """Return the elapsed seconds of work that is throttled by a CPU limit.
 
-    Args:
-        work: The CPU time in seconds.
-        start_s: When the work starts, relative to the start of a CFS period.
-        cores: The CPU limit.
+    `work` is the CPU time in seconds, and `start_s` is relative to the start of a CFS period.
     """
     if cores >= 1:
         return work

@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import asdict, dataclass
-from typing import Any
+from collections.abc import Iterable, Mapping
+from typing import Any, NamedTuple
 
 from netsim.core.grouping import group_by_key
 from netsim.importers.live.api_models import RecordedContainer, RecordedSwarm
 
 
-@dataclass(frozen=True, slots=True)
-class ContainerUsage:
+class ContainerUsage(NamedTuple):
     """The resource usage of one or more containers.
 
     Attributes:
@@ -32,24 +30,8 @@ class ContainerUsage:
 
     def to_dict(self) -> dict[str, Any]:
         """Return the fields, rounded to four significant digits."""
-        return {
-            key: value if key == "containers" else float(f"{value:.4g}")
-            for key, value in asdict(self).items()
-        }
-
-    def scale(self, factor: float) -> ContainerUsage:
-        """Return a copy with the CPU, network and memory usage multiplied by `factor`.
-
-        This extrapolates from the measured containers of a service to all of its containers.
-        """
-        return ContainerUsage(
-            self.cores * factor,
-            self.received_per_s * factor,
-            self.sent_per_s * factor,
-            self.memory * factor,
-            self.seconds,
-            self.containers,
-        )
+        rounded = {key: float(f"{value:.4g}") for key, value in self._asdict().items()}
+        return rounded | {"containers": self.containers}
 
 
 def measure_container_usage(container: RecordedContainer) -> ContainerUsage | None:
@@ -71,22 +53,18 @@ def measure_container_usage(container: RecordedContainer) -> ContainerUsage | No
     )
 
 
-def _sum_usage_by(
-    swarm: RecordedSwarm, key: Callable[[RecordedContainer], str]
+def _sum_usage(
+    containers: Iterable[tuple[str, RecordedContainer]], counts: Mapping[str, int]
 ) -> dict[str, ContainerUsage]:
-    pairs = ((key(each), measure_container_usage(each)) for each in swarm.containers)
-    groups = group_by_key((name, usage) for name, usage in pairs if name and usage)
-    return {
-        name: ContainerUsage(
-            sum(item.cores for item in usages),
-            sum(item.received_per_s for item in usages),
-            sum(item.sent_per_s for item in usages),
-            sum(item.memory for item in usages),
-            max(item.seconds for item in usages),
-            len(usages),
-        )
-        for name, usages in groups.items()
-    }
+    """Add up the containers with each name, and scale up to its count if some were not measured."""
+    pairs = ((name, measure_container_usage(each)) for name, each in containers)
+    totals = {}
+    for name, usages in group_by_key((name, x) for name, x in pairs if name and x).items():
+        factor = max(1.0, counts.get(name, 0) / len(usages))
+        cores, received, sent, memory, _, _ = (factor * sum(x) for x in zip(*usages, strict=True))
+        seconds = max(each.seconds for each in usages)
+        totals[name] = ContainerUsage(cores, received, sent, memory, seconds, len(usages))
+    return totals
 
 
 def measure_service_usage(swarm: RecordedSwarm) -> dict[str, ContainerUsage]:
@@ -95,13 +73,9 @@ def measure_service_usage(swarm: RecordedSwarm) -> dict[str, ContainerUsage]:
     If only some of a service's containers were measured, their usage is scaled up to the number of
     running tasks.
     """
-    groups = _sum_usage_by(swarm, lambda container: container.service)
-    return {
-        name: usage.scale(max(1.0, swarm.running_tasks.get(name, 0) / usage.containers))
-        for name, usage in groups.items()
-    }
+    return _sum_usage(((each.service, each) for each in swarm.containers), swarm.running_tasks)
 
 
 def measure_node_usage(swarm: RecordedSwarm) -> dict[str, ContainerUsage]:
     """Return the total usage of the containers on each node, by hostname."""
-    return _sum_usage_by(swarm, lambda container: container.host)
+    return _sum_usage(((each.host, each) for each in swarm.containers), {})

@@ -12,8 +12,8 @@ import numpy as np
 from netsim.core.arrays import Float64Array
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration
+from netsim.importers.durations import build_distribution, format_seconds
 from netsim.importers.live.backends import Destination
-from netsim.importers.live.costs import build_distribution, format_seconds
 from netsim.importers.live.recording import MIN_REQUESTS_FOR_P99
 from netsim.importers.live.routes import MIN_LATENCY_S, format_shares
 from netsim.importers.logs.traffic import compute_mean_and_percentiles
@@ -89,8 +89,8 @@ def _mix(mean_s: float, fast_s: float, slow_s: float) -> dict[str, tuple[float, 
 
 def add_response_times(draft: ScenarioDraft, place: Destination, times: ResponseTimes) -> None:
     """Record the response times of a destination, and give its applications a wait to be fitted."""
-    workload: Any = draft.load[place.workload]
-    entry: Any = draft.services[place.services[0]]
+    workload = draft.load[place.workload]
+    entry = draft.services[place.services[0]]
     route = place.route or ("/" if "/" in entry.get("routes", ()) else "")
     if route:
         workload["measured"].setdefault("routes", {})[route] = times.format()
@@ -100,7 +100,7 @@ def add_response_times(draft: ScenarioDraft, place: Destination, times: Response
     if timeout_s * PS_PER_S > parse_duration(workload["timeout"]):
         workload["timeout"] = f"{timeout_s}s"
     for name in place.applications:
-        settings: Any = draft.services[name]
+        settings = draft.services[name]
         if "io_wait" in settings["work"]:
             continue
         settings["work"]["io_wait"] = "0s"
@@ -116,7 +116,7 @@ def _build_class_routes(work: Mapping[str, Any], times: ResponseTimes) -> dict[s
     return {
         name: {
             "share": shares[name],
-            "work": {"cpu": build_distribution(cpu_s * time_s / times.latency_s["mean"], None)},
+            "work": {"cpu": build_distribution(cpu_s * time_s / times.latency_s["mean"])},
         }
         for name, (_, time_s) in times.classes.items()
     }

@@ -13,13 +13,9 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from netsim.importers.durations import build_distribution, format_seconds
 from netsim.importers.live.cost_fit import CpuUsageAtLoad
-from netsim.importers.live.costs import (
-    MeasuredService,
-    build_distribution,
-    format_seconds,
-    write_cpu_time,
-)
+from netsim.importers.live.costs import MeasuredService, write_cpu_time
 from netsim.importers.live.recording import SwarmRecording
 from netsim.importers.live.routes import LoggedRoute, find_distinct_routes, write_routes
 from netsim.importers.live.service_times import (
@@ -106,7 +102,7 @@ class Calibration:
         self._write_cpu_time_and_io_wait(None)
         wait_s = self._fit_response_times(simulate) if self.entry_point else 0.0
         if wait_s:
-            self._add_header_comment(
+            self.draft.header_comment_sentences.append(
                 f"At low load, responses take {format_seconds(wait_s)} longer than their CPU time. "
                 f"This is simulated as I/O wait in {self.application}"
             )
@@ -127,16 +123,13 @@ class Calibration:
         is_light = all(_is_light(each.heaviest) for each in self.measured.values())
         return busiest if is_usable and is_steady and is_light else self.recordings[0]
 
-    def _add_header_comment(self, sentence: str) -> None:
-        self.draft.header_comment_sentences.append(sentence)
-
     def _find_entry_point_and_routes(self) -> None:
         """Set `entry_point`, `application` and `routes` from the workloads and the access log.
 
         The entry point answers some URL routes itself, such as static files. The CPU usage of its
         backends is therefore divided only among the requests for the other routes.
         """
-        targets = [each["to"] for each in self.draft.load.values() if each["from"] == "outside"]
+        targets = [each["to"] for each in self.draft.external_load.values()]
         name = Target.parse_url(targets[0]).name if len(targets) == 1 else ""
         traffic = self._latency_recording.traffic
         if name not in self.measured or traffic is None:
@@ -152,7 +145,7 @@ class Calibration:
             traffic, sum(each.cost.cpu_s * each.calls_per_request for each in backends.values())
         )
         if self.routes:
-            self._add_header_comment(
+            self.draft.header_comment_sentences.append(
                 "The CPU time of each route is in proportion to its median response time"
             )
         for key, service in backends.items():
@@ -173,7 +166,7 @@ class Calibration:
             cost = self.measured[self.application]
             write_routes(self.draft, self.routes, services, (cost, cv), (wait_s, wait_cv))
         if wait_s:
-            work: Any = self.draft.services[self.application]["work"]
+            work = self.draft.services[self.application]["work"]
             work["io_wait"] = build_distribution(wait_s, wait_cv)
 
     def _subtract_simulated_overhead(self, simulated: CalibrationRunResult) -> None:

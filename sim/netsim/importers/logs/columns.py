@@ -33,8 +33,6 @@ class RequestColumns:
     Attributes:
         arrival_s: When the request arrived, as Unix time.
         response_time_s: The response time.
-        backend_time_s: The part of the response time that was spent in the backend.
-        queue_s: The time spent waiting for a backend.
         size_bytes: The size of the response.
         status: The HTTP status, or 0 if there is none.
         route: An index into the log's route names.
@@ -47,8 +45,6 @@ class RequestColumns:
 
     arrival_s: Float64Array
     response_time_s: Float64Array
-    backend_time_s: Float64Array
-    queue_s: Float64Array
     size_bytes: Float64Array
     status: NDArray[np.int64]
     route: NDArray[np.int64]
@@ -141,22 +137,8 @@ class LogFieldParser:
 
     def _convert(self, fields: dict[str, Sequence[bytes]]) -> RequestColumns:
         count = len(next(iter(fields.values())))
-        total = self._parse_durations(fields, "total", count)
-        backend = self._parse_durations(fields, "backend", count)
-        queue = self._parse_durations(fields, "queue", count)
-        if "connect" in fields:
-            read = self._parse_durations(fields, "read", count)
-            connect = self._parse_durations(fields, "connect", count)
-            backend = total - read - queue - connect
-        if self.program_info.get("works"):
-            backend = total
-        if self.log_format.program == "traefik-json":
-            backend = np.where(backend > 0, backend, np.nan)
-        status = (
-            np.nan_to_num(parse_numbers(fields["status"])).astype(np.int64)
-            if "status" in fields
-            else np.zeros(count, np.int64)
-        )
+        total = self._parse_response_times(fields, count)
+        status = np.nan_to_num(_parse_column(fields, "status", count)).astype(np.int64)
         stream = status == 101
         if "upgrade" in fields:
             stream |= np.array([bool(item) for item in fields["upgrade"]])
@@ -171,29 +153,18 @@ class LogFieldParser:
             )
         paths = fields.get("path", [b"/*"] * count)
         routes = np.fromiter(map(self.routes.__getitem__, paths), np.int64)
-        size = parse_numbers(fields["size"]) if "size" in fields else np.full(count, np.nan)
-        first = float(
-            self.log_format.units.get("nth") or 0
-        )  # Some programs count from 0, others from 1.
-        opened = (
-            parse_numbers(fields["nth"]) <= first if "nth" in fields else np.zeros(count, np.bool_)
-        )
-        arrival = self._parse_arrivals(fields, total, count)
-        backends = self._number_backends(fields.get("upstream"), count)
-        serial = parse_numbers(fields["serial"]) if "serial" in fields else np.full(count, np.nan)
+        first = float(self.log_format.units.get("nth") or 0)  # Programs count from 0 or from 1.
         columns = RequestColumns(
-            arrival,
+            self._parse_arrivals(fields, total, count),
             total,
-            backend,
-            queue,
-            size,
+            _parse_column(fields, "size", count),
             status,
             routes,
-            backends,
+            self._number_backends(fields.get("upstream"), count),
             left,
             stream,
-            opened,
-            serial,
+            _parse_column(fields, "nth", count) <= first,
+            _parse_column(fields, "serial", count),
         )
         requested = np.fromiter(map(bool, paths), np.bool_)
         # Squid logs a connection without a request with the method "-".
@@ -210,17 +181,11 @@ class LogFieldParser:
             numbers[text] = self.backends.setdefault(name, len(self.backends))
         return np.fromiter(map(numbers.__getitem__, texts), np.int64)
 
-    def _parse_durations(
-        self, fields: dict[str, Sequence[bytes]], name: str, count: int
-    ) -> Float64Array:
-        if name not in fields:
-            return np.full(count, np.nan)
-        unit = self.log_format.units[name]
-        if unit == "list":
-            return np.array([_sum_backend_times(text) for text in fields[name]])
+    def _parse_response_times(self, fields: dict[str, Sequence[bytes]], count: int) -> Float64Array:
+        unit = self.log_format.units["total"] if "total" in fields else "s"
         if unit == "text":
-            return np.array([parse_seconds(text.decode()) for text in fields[name]])
-        times = parse_numbers(fields[name]) * _SECONDS_PER_UNIT.get(unit, 1.0)
+            return np.array([parse_seconds(text.decode()) for text in fields["total"]])
+        times = _parse_column(fields, "total", count) * _SECONDS_PER_UNIT[unit]
         return np.where(times < 0, np.nan, times)
 
     def _parse_arrivals(
@@ -231,10 +196,8 @@ class LogFieldParser:
         Some servers log the time at which a request ended. In that case, the request's duration in
         `total` is subtracted from the timestamp.
         """
-        if "start" in fields:
-            return parse_numbers(fields["start"]) * 1e-3
-        if "at" not in fields:
-            return np.full(count, np.nan)
+        if "start" in fields or "at" not in fields:
+            return _parse_column(fields, "start", count) * 1e-3
         texts = fields["at"]
         unit = self.log_format.units["at"]
         if unit == "s":
@@ -256,6 +219,10 @@ class LogFieldParser:
         return self.seconds[match[1] + match[3]] + float(match[2] or 0)
 
 
+def _parse_column(fields: dict[str, Sequence[bytes]], name: str, count: int) -> Float64Array:
+    return parse_numbers(fields[name]) if name in fields else np.full(count, np.nan)
+
+
 def parse_numbers(texts: Sequence[bytes]) -> Float64Array:
     """Convert texts to floats. A dash, an empty text or infinity becomes NaN."""
     column = np.array(texts, dtype="S")
@@ -270,15 +237,6 @@ def _convert_unix_times(times: Float64Array) -> Float64Array:
     for _ in range(len(_SECONDS_PER_UNIT) - 1):
         times = np.where(times > MAX_UNIX_TIME_S, times / 1000, times)
     return times
-
-
-def _sum_backend_times(text: bytes) -> float:
-    """Add up the response times in a log field such as `0.000, 0.203`.
-
-    A proxy logs one time for each backend that it tried. Returns NaN if the field has no number.
-    """
-    parts = [float(item) for item in re.findall(rb"[\d.]+", text)]
-    return sum(parts) if parts else np.nan
 
 
 def get_timestamp_resolution_s(log_format: LogFormat) -> float:

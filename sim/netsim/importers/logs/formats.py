@@ -74,7 +74,6 @@ class LogFormat:
         return program_info
 
 
-@cache
 def load_log_format_catalog() -> dict[str, Any]:
     """Return the contents of `data/access_logs.yaml`."""
     return load_data_table("access_logs.yaml")
@@ -124,14 +123,8 @@ def compile_log_format(program: str, text: str) -> LogFormat:
     for record, kind, literal in zip(given[: last + 1], kinds, literals[1:], strict=False):
         name, _, unit = kind.partition(" ")
         if record.startswith("at ") and not kind:
-            pieces.append(
-                re.sub(
-                    r"\?P<[^>]*>",
-                    "?:",
-                    _FIELD_PATTERNS.get(record, _NUMBER_FIELD_PATTERN).format("other"),
-                )
-                + literal
-            )
+            pattern = _FIELD_PATTERNS.get(record, _NUMBER_FIELD_PATTERN).format("other")
+            pieces.append(pattern.replace("?P<other>", "?:") + literal)
         elif not kind:
             pieces.append(_build_skip_to_literal_pattern(literal))
         elif name == "request":

@@ -19,13 +19,20 @@ from typing import Any
 import numpy as np
 
 from netsim.core.formatting import join_with_conjunction
+from netsim.core.grouping import group_by_key
 from netsim.core.text import decode
 from netsim.importers.logs.columns import MAX_UNIX_TIME_S, RouteNumberByUrlPath
 from netsim.importers.logs.reader import open_log, read_json
 from netsim.importers.logs.saturation import MIN_WINDOW_RESPONSES, WINDOW_COUNT, LoadLevel
 from netsim.importers.logs.table import AccessLog
-from netsim.importers.logs.traffic import MAX_REPORTED_ROUTES, Traffic, redact_rare_url_segments
+from netsim.importers.logs.traffic import (
+    MAX_REPORTED_ROUTES,
+    Traffic,
+    redact_rare_url_segments,
+    round_figure,
+)
 from netsim.importers.logs.transactions import (
+    add_up_rows,
     find_transaction_types,
     has_full_history,
     remove_transactions,
@@ -88,7 +95,7 @@ def read_k6_summary(path: Path) -> Traffic:
     latency = _extract_latency_statistics(times, _K6_LATENCY_KEYS)
     traffic = _make_load_test_traffic("k6", count, failed, seconds, latency)
     if received := known.get("data_received", {}).get("count"):
-        traffic.response_bytes = _round_to_four_digits(received / responses)
+        traffic.response_bytes = round_figure(received / responses)
     users = known.get("vus", {}).get("max") or known.get("vus_max", {}).get("max", 0)
     # An arrival-rate executor uses as many of its users as the responses keep busy.
     is_fixed = users == known.get("vus_max", {}).get("max") and "dropped_iterations" not in known
@@ -136,9 +143,9 @@ def _check_against_users(traffic: Traffic, metrics: Mapping[str, Mapping[str, An
     if not (busy and most):
         return
     if last > HUNG_USER_FACTOR * (busy + 1) and traffic.step_s > K6_GRACEFUL_STOP_S + 1:
-        traffic.requests = traffic.requests + last
-        traffic.errors = traffic.errors + last
-        traffic.step_s = traffic.step_s - K6_GRACEFUL_STOP_S
+        traffic.requests += last
+        traffic.errors += last
+        traffic.step_s -= K6_GRACEFUL_STOP_S
         traffic.counts = [traffic.requests]
         traffic.rate_caveat = (
             f"{last} users were still active at the end, so as many requests count as failed, "
@@ -257,7 +264,7 @@ def read_locust_tables(path: Path) -> Traffic:
     traffic = _make_load_test_traffic(
         "locust", count, failed, seconds, _extract_latency_statistics(last, names)
     )
-    traffic.response_bytes = _round_to_four_digits(float(last[f"{before}Average Content Size"]))
+    traffic.response_bytes = round_figure(float(last[f"{before}Average Content Size"]))
     traffic.hints.append(
         "Locust measures responses after decompression: if they were compressed, set response_size"
     )
@@ -312,11 +319,6 @@ def _summarize_locust_routes(
     """Return the request share, response size, latency and errors of each URL route in Locust.
 
     If several rows belong to one route, its latency is omitted: percentiles cannot be merged.
-
-    Args:
-        rows: The rows of Locust's statistics table.
-        names: The possible column names of each latency statistic.
-        count: The total number of requests in the load test.
     """
     routes = RouteNumberByUrlPath()
     requested = [int(item["Request Count"]) for item in rows]
@@ -325,27 +327,14 @@ def _summarize_locust_routes(
         list(routes.names), np.bincount(numbers, requested, len(routes.names))
     )
     by_route: dict[str, dict[str, Any]] = {}
-    for item, number, times in zip(rows, numbers, requested, strict=True):
-        share = times / count
-        errors = int(item["Failure Count"])
-        size = float(item["Average Content Size"])
-        route = {
-            "share": round(share, 5),
-            "size": _round_to_four_digits(size),
-            "latency": _extract_latency_statistics(item, names),
-            "errors": errors,
+    for route, own in group_by_key(zip((values[x] for x in numbers), rows, strict=True)).items():
+        total = add_up_rows(own)
+        by_route[route] = {
+            "share": round(int(total["Request Count"]) / count, 5),
+            "size": round_figure(float(total["Average Content Size"])),
+            "latency": None if own[1:] else _extract_latency_statistics(own[0], names),
+            "errors": int(total["Failure Count"]),
         }
-        before = by_route.get(values[number])
-        if before is not None:
-            both = round(before["share"] + share, 5)
-            size = (before["share"] * before["size"] + share * size) / both if both else 0.0
-            route = {
-                "share": both,
-                "size": _round_to_four_digits(size),
-                "latency": None,
-                "errors": before["errors"] + errors,
-            }
-        by_route[values[number]] = route
     return dict(sorted(by_route.items(), key=lambda item: -item[1]["share"])[:MAX_REPORTED_ROUTES])
 
 
@@ -410,11 +399,7 @@ def _extract_latency_statistics(
         for name, record in names.items()
     }
     return {
-        name: _round_to_four_digits(float(ms) / 1000)
+        name: round_figure(float(ms) / 1000)
         for name, ms in values.items()
         if ms not in (None, "N/A")
     } or None
-
-
-def _round_to_four_digits(value: float) -> float:
-    return float(f"{value:.4g}")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import gc
-import gzip
 import json
 import os
 import re
@@ -19,7 +18,7 @@ from typing import Any
 from netsim.core.output_files import note_input
 from netsim.core.portability import normalize_newlines
 from netsim.core.process_pool import ProcessPool, count_usable_cores
-from netsim.core.text import recode_to_utf8
+from netsim.importers.compressed import open_decompressed
 from netsim.importers.logs.columns import LogFieldParser
 from netsim.importers.logs.formats import (
     LogFormat,
@@ -30,9 +29,8 @@ from netsim.importers.logs.formats import (
     list_default_formats,
     load_log_format_catalog,
 )
-from netsim.importers.logs.json_logs import extract_json_fields
+from netsim.importers.logs.json_logs import detect_units, extract_json_fields
 from netsim.importers.logs.table import AccessLog, concatenate_logs
-from netsim.importers.logs.units import detect_units
 from netsim.importers.logs.unlogged import find_gaps
 from netsim.scenario.sanitize import sanitize_strings
 
@@ -185,12 +183,11 @@ def _resolve_log_format(log_format: str, first: bytes) -> LogFormat:
 
 @contextmanager
 def open_log(path: str | os.PathLike[str]) -> Iterator[Any]:
-    """Open a file for reading as UTF-8 bytes, and decompress it if it is in gzip format."""
+    """Open a file as `open_decompressed` does. Any failure to read it is a `LogReadError`."""
     note_input(os.fspath(path))
     try:
-        with open(path, "rb") as file:
-            is_packed = file.peek(2).startswith(b"\x1f\x8b")
-            yield recode_to_utf8(gzip.GzipFile(fileobj=file) if is_packed else file)
+        with open_decompressed(path) as file:
+            yield file
     except (OSError, EOFError, zlib.error) as error:
         reason = getattr(error, "strerror", None) or str(error)
         raise LogReadError(f"cannot read {path}: {reason.lower()}") from None

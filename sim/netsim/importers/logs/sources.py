@@ -9,10 +9,11 @@ import csv
 import os
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
-from functools import partial
+from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
+from urllib.parse import urlsplit
 
 from netsim.core.formatting import join_with_conjunction
 from netsim.importers.logs.formats import LogReadError, build_json_format
@@ -34,18 +35,6 @@ FILE_KIND_DETECTION_BYTES = 4096
 _EDITED_RESULT_PATTERN = re.compile(
     rb'(?i)Failures/s|\bmetric_name\W+timestamp|timestamp\W+metric_name|"(?:root_group|creator)":'
 )
-
-
-@dataclass(frozen=True, slots=True)
-class TrafficFileKind:
-    """A supported type of traffic file, such as a k6 summary or a HAR file.
-
-    `header_pattern` recognizes the type from the first bytes of a file, and `read` parses it.
-    """
-
-    name: str
-    header_pattern: re.Pattern[bytes]
-    read: Callable[[Path], AccessLog | Traffic]
 
 
 def read_traffic(
@@ -124,9 +113,10 @@ def _read_file(path: Path, log_format: str | None) -> AccessLog | Traffic:
         # k6's machine-readable summary is JSON that quotes the script.
         if not first.lstrip().startswith(b"{") and re.search(K6_SCRIPT_PATTERN.encode(), first):
             raise LogReadError(f"{path} is a k6 script. {K6_SCRIPT_HELP}")
-        for source in TRAFFIC_FILE_KINDS:
-            if log_format is None and source.header_pattern.match(first):
-                return _read_traffic_file_of_kind(source, path)
+        for kind, (header, read) in _READER_BY_FILE_KIND.items():
+            if log_format is None and re.match(header, first):
+                with _explain_damage(path, kind):
+                    return read(path)
     if log_format is None and _EDITED_RESULT_PATTERN.search(first):
         raise LogReadError(
             f"{path} was edited, or saved again by a spreadsheet: pass the original file"
@@ -134,16 +124,17 @@ def _read_file(path: Path, log_format: str | None) -> AccessLog | Traffic:
     log = read_log(path, log_format)
     if log.log_format.program != "k6":
         return log
-    points = TrafficFileKind("a k6 file", re.compile(b""), partial(add_dropped_k6_iterations, log))
-    return _read_traffic_file_of_kind(points, path)
+    with _explain_damage(path, "a k6 file"):
+        return add_dropped_k6_iterations(log, path)
 
 
-def _read_traffic_file_of_kind(source: TrafficFileKind, path: Path) -> AccessLog | Traffic:
+@contextmanager
+def _explain_damage(path: Path, kind: str) -> Iterator[None]:
     try:
-        return source.read(path)
+        yield
     except (ValueError, TypeError, LookupError, AttributeError, ArithmeticError, RecursionError):
         raise LogReadError(
-            f"{path} looks like {source.name}, but it is edited, incomplete or has no requests: "
+            f"{path} looks like {kind}, but it is edited, incomplete or has no requests: "
             "create it again and let the program finish"
         ) from None
 
@@ -154,7 +145,7 @@ def _read_har(path: Path) -> AccessLog:
     Requests to third-party hosts and responses from the browser cache are ignored.
     """
     entries = read_json(path)["log"]["entries"]
-    hosts = [_get_har_request_host(item) for item in entries]
+    hosts = [urlsplit(item["request"]["url"]).netloc.rpartition("@")[2] for item in entries]
     own = [
         item
         for item, host in zip(entries, hosts, strict=True)
@@ -164,10 +155,6 @@ def _read_har(path: Path) -> AccessLog:
     if len(own) < len(entries):
         log.hints.append(f"cached and third-party requests were ignored: {len(entries) - len(own)}")
     return log
-
-
-def _get_har_request_host(entry: Any) -> str:
-    return str(entry["request"]["url"]).partition("://")[2].partition("/")[0].rpartition("@")[2]
 
 
 def _is_served_from_browser_cache(entry: Any) -> bool:
@@ -205,21 +192,16 @@ def _tabulate_records(program: str, objects: Iterable[Any], count: int | None = 
     return tabulate_fields(fields, len(fields["path"]) if count is None else count, log_format)
 
 
-TRAFFIC_FILE_KINDS = (
-    TrafficFileKind(
-        "a k6 summary",
-        re.compile(
-            rb'\s*\{\s*"(?:root_group|metrics|options|state|setup_data|config|metadata|results)"\s*:'
-        ),
+#: The pattern that the start of each kind of file matches, and the function that reads it.
+_READER_BY_FILE_KIND: dict[str, tuple[bytes, Callable[[Path], AccessLog | Traffic]]] = {
+    "a k6 summary": (
+        rb'\s*\{\s*"(?:root_group|metrics|options|state|setup_data|config|metadata|results)"\s*:',
         read_k6_summary,
     ),
-    TrafficFileKind(
-        "a k6 CSV file", re.compile(rb"metric_name,timestamp,metric_value"), _read_k6_csv
-    ),
-    TrafficFileKind(
-        "a Locust CSV file",
-        re.compile(rb"Type,Name,Request Count,|Timestamp,User Count,Type,Name,"),
+    "a k6 CSV file": (rb"metric_name,timestamp,metric_value", _read_k6_csv),
+    "a Locust CSV file": (
+        rb"Type,Name,Request Count,|Timestamp,User Count,Type,Name,",
         read_locust_tables,
     ),
-    TrafficFileKind("a HAR file", re.compile(rb'\s*\{\s*"log"\s*:\s*\{'), _read_har),
-)
+    "a HAR file": (rb'\s*\{\s*"log"\s*:\s*\{', _read_har),
+}

@@ -8,7 +8,7 @@ from itertools import accumulate
 from typing import Annotated, Any, NamedTuple
 
 import numpy as np
-from pydantic import Field, TypeAdapter
+from pydantic import Field
 
 from netsim.core.arrays import Float64Array
 from netsim.core.secrets import is_shared_segment
@@ -90,7 +90,7 @@ class Traffic:
         response_bytes: The mean response size.
         response_sizes: Their distribution as a scenario writes it, if they are known and vary.
         latency_s: The mean and percentiles of the response time.
-        backend_latency_s: The same for the time spent in the backend.
+        backend_latency_s: The same for the backend, which only older recordings have.
         low_load_latency_s: The same as `latency_s` for the quieter half of the requests.
         connections: The number of connections that were opened.
         is_client_side: Whether clients measured the times, so that they include the network.
@@ -199,7 +199,6 @@ class Traffic:
             response_bytes=None,
             response_sizes=None,
             latency_s=None,
-            backend_latency_s=None,
             low_load_latency_s=None,
             connections=None,
             routes={},
@@ -211,10 +210,6 @@ class Traffic:
         """Return the cumulative number of arrivals at each of the given Unix times."""
         edges = self.start_s + self.step_s * np.arange(len(self.counts) + 1)
         return np.interp(times, edges, np.concatenate([[0], np.cumsum(self.counts)]))
-
-    def to_dict(self) -> dict[str, Any]:
-        """Return the summary as plain data, with the JSON keys that `netsim record` writes."""
-        return dict(TypeAdapter(Traffic).dump_python(self, by_alias=True))
 
 
 def summarize_log(log: AccessLog, period: tuple[float, float] | None = None) -> Traffic:
@@ -242,7 +237,6 @@ def summarize_log(log: AccessLog, period: tuple[float, float] | None = None) -> 
         response_bytes=_compute_mean(columns.size_bytes[plain]),
         response_sizes=describe_sizes(columns.size_bytes[plain]),
         latency_s=compute_mean_and_percentiles(columns.response_time_s[plain]),
-        backend_latency_s=compute_mean_and_percentiles(columns.backend_time_s[plain]),
         connections=int(columns.is_new_connection.sum()) if "nth" in log.log_format.units else None,
         is_client_side=log.log_format.program_info.get("seen_by") == "clients",
         dropped=len(log.dropped_s),
@@ -268,11 +262,8 @@ def summarize_log(log: AccessLog, period: tuple[float, float] | None = None) -> 
         traffic.dropped_counts = np.bincount(steps.astype(int), minlength=len(counts)).tolist()
         if len(known) > 1 and get_timestamp_resolution_s(log.log_format) < 1:
             traffic.span_s = float(np.ptp(known)) * len(known) / (len(known) - 1) or None
-        traffic.low_load_latency_s = compute_mean_and_percentiles(
-            columns.response_time_s[
-                plain & _select_low_load_requests(columns.arrival_s, first, traffic.step_s, counts)
-            ]
-        )
+        is_quiet = plain & _select_low_load_requests(columns.arrival_s, traffic)
+        traffic.low_load_latency_s = compute_mean_and_percentiles(columns.response_time_s[is_quiet])
     traffic.routes = _summarize_url_routes(columns, log.routes, plain)
     traffic.busiest = _summarize_backends(_select_busiest(columns, traffic), log.backends)
     if traffic.is_client_side:
@@ -355,21 +346,11 @@ def _drop_nan(values: Any) -> Any:
     return values[~np.isnan(values)]
 
 
-def _select_low_load_requests(arrival: Any, first: float, step: float, counts: Any) -> Any:
-    """Return a boolean mask that selects the requests that arrived while the load was low.
-
-    These are the half of all requests that fall into the time steps with the fewest arrivals.
-
-    Args:
-        arrival: The arrival time of each request as Unix time, or NaN if it is unknown.
-        first: The Unix time at which the first time step starts.
-        step: The length of a time step in seconds.
-        counts: The number of arrivals in each time step.
-    """
-    step_counts = counts[
-        ((np.where(np.isnan(arrival), first, arrival) - first) // step).astype(np.int64)
-    ]
-    return (step_counts <= np.median(step_counts)) & ~np.isnan(arrival)
+def _select_low_load_requests(arrival_s: Float64Array, traffic: Traffic) -> Any:
+    """Return a mask for the half of the requests that fall into the steps with fewest arrivals."""
+    steps = np.nan_to_num(arrival_s - traffic.start_s) // traffic.step_s
+    counts = np.array(traffic.counts)[steps.astype(np.int64)]
+    return (counts <= np.median(counts)) & ~np.isnan(arrival_s)
 
 
 def _summarize_url_routes(
@@ -424,15 +405,8 @@ def list_hints_for_missing_log_fields(log_format: LogFormat) -> list[str]:
     missing = []
     if not get_timestamp_resolution_s(log_format) < 1 or (stamp == "end" and "total" not in units):
         missing.append(("arrival", "exact arrival times"))
-    if "total" not in units and not log_format.program_info.get("works"):
+    if "total" not in units:
         missing.append(("total", "response times"))
-    if (
-        "backend" not in units
-        and "connect" not in units
-        and "total" in units
-        and not log_format.program_info.get("works")
-    ):
-        missing.append(("backend", "backend response times"))
     if "left" in on:
         missing.append(("left", "record of aborted requests"))
     values = [f"the log has no {what}: add {on[key]}" for key, what in missing if key in on]
@@ -441,12 +415,6 @@ def list_hints_for_missing_log_fields(log_format: LogFormat) -> list[str]:
     ]
     if units.get("at") == "haproxy":
         values.append("the timestamps have no time zone and are read as UTC")
-    if (
-        {"backend", "total"} & set(units)
-        and "queue" not in units
-        and "seen_by" not in log_format.program_info
-    ):
-        values.append("backend times include queueing: use quiet periods, or HAProxy's %Tw")
     return values
 
 
@@ -476,13 +444,15 @@ def compute_mean_and_percentiles(values: Any) -> dict[str, float] | None:
     values = _drop_nan(values)
     if not len(values):
         return None
-    cuts = np.quantile(values, (0.5, 0.9, 0.99))
-    return {
-        name: float(f"{value:.4g}")
-        for name, value in zip(("mean", "p50", "p90", "p99"), (values.mean(), *cuts), strict=True)
-    }
+    figures = map(round_figure, (values.mean(), *np.quantile(values, (0.5, 0.9, 0.99))))
+    return dict(zip(("mean", "p50", "p90", "p99"), figures, strict=True))
 
 
 def _compute_mean(values: Any) -> float | None:
     values = _drop_nan(values)
-    return float(f"{values.mean():.4g}") if len(values) else None
+    return round_figure(values.mean()) if len(values) else None
+
+
+def round_figure(value: float) -> float:
+    """Round a measured value to four significant digits."""
+    return float(f"{value:.4g}")

@@ -47,7 +47,7 @@ def remove_transactions(
     kept = [row for row in stats if _is_request(row, types)]
     share = 1.0
     if kept:
-        total = _add_up(kept, "") | _merge_percentiles(kept)
+        total = add_up_rows(kept) | _merge_percentiles(kept)
         total["Requests/s"] = str(sum(float(row["Requests/s"]) for row in kept))
         share = int(total["Request Count"]) / int(stats[-1]["Request Count"])
         kept.append(total)
@@ -55,7 +55,7 @@ def remove_transactions(
         return kept, [_scale_counts(row, share) for row in history]
     totals: list[Row] = []
     for time, rows in group_by_key((row["Timestamp"], row) for row in history).items():
-        total = _add_up([row for row in rows if _is_request(row, types)], "Total ")
+        total = add_up_rows([row for row in rows if _is_request(row, types)], "Total ")
         totals.append(total | {"Timestamp": time, "User Count": rows[0]["User Count"]})
     return kept, totals
 
@@ -69,7 +69,8 @@ def _is_request(row: Row, transaction_types: set[str]) -> bool:
     return row["Name"] != TOTAL_ROW_NAME and row["Type"] not in transaction_types
 
 
-def _add_up(rows: Sequence[Row], prefix: str) -> dict[str, str]:
+def add_up_rows(rows: Sequence[Row], prefix: str = "") -> dict[str, str]:
+    """Return the counts and the means of several rows, whose columns start with `prefix`."""
     counts = np.array([int(row[f"{prefix}Request Count"]) for row in rows], np.int64)
     total = {
         "Name": TOTAL_ROW_NAME,
@@ -77,7 +78,7 @@ def _add_up(rows: Sequence[Row], prefix: str) -> dict[str, str]:
         f"{prefix}Failure Count": str(sum(int(row[f"{prefix}Failure Count"]) for row in rows)),
     }
     for column in _MEAN_COLUMNS:
-        means = [float(row[prefix + column]) for row in rows]
+        means = [float(row.get(prefix + column, "nan")) for row in rows]
         total[prefix + column] = str(counts @ means / max(1, counts.sum()))
     return total
 

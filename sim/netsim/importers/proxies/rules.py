@@ -47,10 +47,7 @@ def translate_directives(
 ) -> tuple[list[CallSetting], list[Directive]]:
     """Convert the directives of one upstream to valid keys of a call.
 
-    Args:
-        program: The name of the table.
-        directives: The directives in effect.
-        context: Variables for the table's formulas.
+    `context` has variables for the formulas in the table of `program`.
 
     Returns:
         The settings, and the directives whose effect they leave out entirely or in part.

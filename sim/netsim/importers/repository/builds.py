@@ -61,7 +61,7 @@ def read_build_key(node: YamlNode, folder: str, evidence: str) -> Build:
     context = os.path.normpath(os.path.join(folder, context))
     path = os.path.normpath(os.path.join(context, file or "Dockerfile"))
     arguments = {name: expand(text) for name, text in _read_pairs(settings.get("args")).items()}
-    return Build(path, context, evidence, (node.file, node.line), (), target, arguments)
+    return Build(path, context, evidence, node.location, (), target, arguments)
 
 
 def find_builds(repository: Repository) -> list[Build]:
@@ -162,7 +162,7 @@ class _BuildFile:
             for kind, pattern in load_conventions()["build_inputs"].items()
         }
         if found["images"] and (found["file"] or found["context"] or "build" in action):
-            yield from self._make_build(found, "", (node.file, node.line))
+            yield from self._make_build(found, "", node.location)
 
     def _read_script(self, text: str, line: int, values: Mapping[str, str]) -> Iterator[Build]:
         folder = os.path.dirname(self.file.path)

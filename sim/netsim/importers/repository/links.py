@@ -44,18 +44,18 @@ class StackImage(NamedTuple):
     @property
     def names(self) -> list[str]:
         """What it is called, the most telling name first, in the form of `_simplify`."""
-        _, name, tag = _split_reference(self.reference)
+        _, name, tag = split_reference(self.reference)
         variables = re.findall(r"\$\{?(\w+)", self.original_text) if UNKNOWN in name else []
         return [each for each in map(_simplify, (name, *variables, tag, *self.services)) if each]
 
     @property
     def is_private(self) -> bool:
         """Whether it cannot be a third party's public image."""
-        owner, _, _ = _split_reference(self.reference)
+        owner, _, _ = split_reference(self.reference)
         return not owner or _is("private_registries", owner.partition("/")[0])
 
 
-def _split_reference(reference: str) -> tuple[str, str, str]:
+def split_reference(reference: str) -> tuple[str, str, str]:
     """Split an image reference into its registry and owner, its name and its tag."""
     owner, _, rest = reference.lower().partition("@")[0].rpartition("/")
     name, _, tag = rest.partition(":")
@@ -72,7 +72,7 @@ def _list_words(text: str) -> list[str]:
 
 def is_official_image(reference: str) -> bool:
     """Return whether a reference names one of the official images on Docker Hub."""
-    owner, name, _ = _split_reference(reference)
+    owner, name, _ = split_reference(reference)
     is_known = identify_program(name).product == name or _is("official_images", name)
     return owner in ("", "library", "docker.io", "docker.io/library") and is_known
 
@@ -179,16 +179,16 @@ class ImageLinker:
 
     def _rate_ownership(self, image: StackImage) -> int:
         """Rate how likely an image is to be built here: 2 is likely, 1 is possible and 0 is not."""
-        owner, name, _ = _split_reference(image.reference)
+        owner, name, _ = split_reference(image.reference)
         linked = [each for each, builds in self.candidates.items() if builds and each != image]
-        owners = {_split_reference(each.reference)[0] for each in linked}
+        owners = {split_reference(each.reference)[0] for each in linked}
         if is_official_image(image.reference):
             return 0
         if UNKNOWN in owner + name or owner in owners or self._is_named_after_project(image):
             return 2
         is_public = identify_program(image.reference).product or owners or owner == name
         has_custom_sibling = any(
-            _split_reference(each.reference)[0] == owner
+            split_reference(each.reference)[0] == owner
             and not identify_program(each.reference).product
             for each in self.candidates
             if each != image
@@ -228,12 +228,12 @@ class ImageLinker:
 
     def _match_tag(self, image: StackImage) -> list[Build]:
         """Return the builds that give their image this one's name."""
-        owner, name, tag = _split_reference(image.reference)
+        owner, name, tag = split_reference(image.reference)
         if not _list_words(name):
             return []
         matches = []
         for build in self._builds:
-            for other_owner, other, other_tag in map(_split_reference, build.images):
+            for other_owner, other, other_tag in map(split_reference, build.images):
                 is_same = _may_be_same_name(name, other)
                 is_near = self._rate_ownership(image) and self._is_related(image, build.location[0])
                 if is_same and (owner == other_owner or is_near):
@@ -290,7 +290,7 @@ class ImageLinker:
         """The applications that are likeliest to be built here, of those left for the last rule."""
 
         def rate(each: StackImage) -> tuple[bool, int, bool]:
-            name = _split_reference(each.reference)[1]
+            name = split_reference(each.reference)[1]
             is_mirror = identify_program(name).product == name
             role = identify_program("", each.services[0]).role
             is_app = not is_mirror and (role in ("app", "worker") or len(self.candidates) == 1)
@@ -321,7 +321,7 @@ class ImageLinker:
         """Return whether differently named images have the same claim to the only Dockerfile."""
         builds = self.candidates[image]
         rivals = {
-            _split_reference(k.reference)[1] for k, v in self.candidates.items() if v == builds
+            split_reference(k.reference)[1] for k, v in self.candidates.items() if v == builds
         }
         return builds[0].evidence == "only" and len(rivals) > 1
 

@@ -38,6 +38,7 @@ _ADDRESS_VARIABLE_NAME_PATTERN = re.compile(
     r"(?:$|[_.\s-](?:NAME|ADDR|HOST|URL|TCP|IP|API|INTERNAL|\d+)$)",
     re.IGNORECASE,
 )
+_HOST_HEADER_PATTERN = re.compile(r"(?i)\bhost: ?\S+")
 _CAMEL_CASE_BOUNDARY_PATTERN = re.compile(r"(?<=[a-z])(?=[A-Z])")
 #: Names of backends that variables join to HOST without a separator, as libpq's PGHOST does. Not
 #: every prefix will do, because VHOST, GHOST and LOCALHOST name no callee.
@@ -87,10 +88,13 @@ def find_hosts_and_ports_in_setting(text: str, key: str = "") -> Iterator[tuple[
     for pattern in (_HOST_AND_PORT_PATTERN, _NETCAT_COMMAND_PATTERN):
         for match in pattern.finditer(text):
             yield match[1], int(match[2])
-    for match in _HOST_CLI_OPTION_PATTERN.finditer(text):
-        yield match[1], None
-    for match in _NUMERIC_ID_AND_HOST_PATTERN.finditer(text):
-        yield match[1], None
+    for pattern in (_HOST_CLI_OPTION_PATTERN, _NUMERIC_ID_AND_HOST_PATTERN):
+        yield from ((match[1], None) for match in pattern.finditer(text))
+
+
+def list_hosts_in_command(text: str) -> list[str]:
+    """Return the hosts in a command. It does not connect to that of a `Host` header."""
+    return [host for host, _ in find_hosts_and_ports_in_setting(_HOST_HEADER_PATTERN.sub("", text))]
 
 
 def _is_own_or_client_address(key: str, value: str) -> bool:

@@ -1,17 +1,15 @@
-"""The entries of the `assumed` key that an import writes, and those of an earlier import."""
+"""The entries of the `assumed` key that an import writes."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator, Mapping
-from typing import Any
 
 from netsim.core.grouping import group_by_key
 from netsim.importers.stack.draft import ScenarioDraft
 from netsim.scenario.assumed_values import shorten_to_distribution
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.targets import Target
-from netsim.scenario.yaml_tree import parse_yaml
 
 #: The value of the `assumed` key: the settings of each entry, by key path.
 AssumedEntries = Mapping[str, object]
@@ -45,7 +43,7 @@ def _iter_guessed_shares(draft: ScenarioDraft) -> Iterator[tuple[PathTuple, obje
     """Yield the shares of routes and calls that no measurement has replaced."""
     guessed = group_by_key((call.source, call) for call in draft.guessed_calls)
     for name, settings in draft.services.items():
-        routes: Any = settings.get("routes") or {}
+        routes = settings.get("routes") or {}
         if routes and not any("share" in each for each in routes.values()):
             percent = 100 / len(routes)
             entry = {"value": f"{percent:.3g}%", "range": [f"{percent / 10:.3g}%", "100%"]}
@@ -62,30 +60,6 @@ def find_block_name(key: str, names: Collection[str]) -> str:
     """Return which of the named blocks has the value at a key path, or "" if none has."""
     starts = (key[: dot.start()] for dot in re.finditer(r"\.", key))
     return next((start for start in starts if start in names), "")
-
-
-def split_off_assumed_entries(text: str) -> tuple[list[str], AssumedEntries]:
-    """Return the lines of a scenario without its `assumed` key, and the entries of that key.
-
-    Raises:
-        ScenarioError: That key is not valid YAML.
-    """
-    others = []
-    section = []  # It keeps the line numbers, for errors.
-    is_inside = False
-    for line in text.splitlines():
-        if top := re.match(r"([\w-]+)\s*:", line):
-            is_inside = top[1] == "assumed"
-        if is_inside and not line.startswith("#"):
-            section.append(line)
-        else:
-            section.append("")
-            others.append(line)
-    if not any(section):
-        return others, {}
-    node = parse_yaml("\n".join(section), "the earlier import", []).get_child("assumed")
-    entries = node.to_python() if node else None
-    return others, entries if isinstance(entries, dict) else {}
 
 
 def _to_scalar(text: str) -> int | str:

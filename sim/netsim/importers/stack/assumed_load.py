@@ -5,7 +5,6 @@ from __future__ import annotations
 import math
 from collections.abc import Mapping
 from graphlib import TopologicalSorter
-from typing import Any
 
 from netsim.core.grouping import sum_by_key
 from netsim.core.time_units import PS_PER_S
@@ -61,7 +60,7 @@ def find_sustainable_rate(
         if name in draft.external:
             response_s[name] = sum(map(parse_duration, draft.external[name].values())) / PS_PER_S
             continue
-        work: Any = draft.services[name].get("work")
+        work = draft.services[name].get("work")
         cpu_s = parse_duration(work["cpu"]["exponential"]["mean"]) / PS_PER_S if work else 0.0
         response_s[name] = cpu_s + sum(
             times * (response_s[to] + CALL_ROUND_TRIP_S)
@@ -88,7 +87,7 @@ def _count_calls_per_request(draft: ScenarioDraft) -> dict[str, dict[str, float]
         for name, calls in draft.calls.items()
     }
     for name, settings in draft.services.items():
-        routes: Any = settings.get("routes") or {}
+        routes = settings.get("routes") or {}
         default = calls.get(name, {})
         own = dict[str, float]()
         given = [parse_fraction(each["share"]) for each in routes.values() if "share" in each]

@@ -12,8 +12,10 @@ can reach it.
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
+from typing import Any
 
 from netsim.core.grouping import group_by_key
 from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
@@ -36,17 +38,20 @@ from netsim.importers.stack.programs import (
     read_config_files,
     read_service_options,
 )
-from netsim.importers.stack.proxies import OUTER_TRAEFIK, StackProxy, list_proxies
+from netsim.importers.stack.proxies import OUTER_TRAEFIK, get_proxy, list_proxies
 from netsim.importers.stack.replica_sets import (
     StackReplicaSet,
     list_replica_sets,
     read_driver_options,
 )
 from netsim.importers.stack.service import StackService
+from netsim.scenario.findings import SourceLocation
 from netsim.scenario.programs import DATA_STORE_ROLES, MONITORING_ROLES
 from netsim.scenario.yaml_tree import YamlNode
 
 CONFIDENCE_EXPLICIT, CONFIDENCE_INFERRED, CONFIDENCE_ASSUMED = "explicit", "inferred", "assumed"
+#: No request waits for a call to a service with one of these roles.
+_TELEMETRY_ROLES = ("tracing", "exporter", "shipper", "agent", "docker", "metrics")
 _LOOPBACK_PATTERN = re.compile(r"([\w+]+://([^/@]*@)?)?(localhost|127\.0\.0\.1)([:/]|$)")
 _CLI_OPTION_PATTERN = re.compile(r"--?([A-Za-z][\w.-]*)(?:=(.*))?", re.DOTALL)
 _SHELL_VARIABLE_PATTERN = re.compile(r"\$\{?(\w+)")
@@ -67,7 +72,6 @@ class StackCall:
         line: The line of the evidence.
         confidence: `CONFIDENCE_EXPLICIT`, `CONFIDENCE_INFERRED` or `CONFIDENCE_ASSUMED`.
         kind: "request", "queue", or "background" for calls that no user request waits for.
-        port: The port of the called service, if the evidence names one.
         count: How many times each request makes the call.
         client: The client preset with which the call is simulated, if one is known.
         client_options: The options of that preset which the caller's connection URI sets.
@@ -84,14 +88,26 @@ class StackCall:
     line: int
     confidence: str
     kind: str
-    port: int | None = None
     count: int = 1
     client: str | None = None
-    client_options: dict[str, str] | None = None
+    client_options: dict[str, object] | None = None
     shared_name: str | None = None
     connection: dict[str, int] | None = None
     share: float = 1
     hosts: tuple[str, ...] = ()
+
+    @property
+    def settings(self) -> dict[str, Any]:
+        """Its keys in a scenario, apart from `to` and those with their default."""
+        settings = {
+            "connection": self.connection,
+            "share": self.share < 1 and f"{self.share:.0%}",
+            "count": self.count > 1 and self.count,
+            "client": self.client,
+            "hosts": self.hosts,
+            "client_options": self.client_options,
+        }
+        return {key: value for key, value in settings.items() if value}
 
 
 @dataclass(slots=True)
@@ -104,17 +120,17 @@ class CallCollector:
     stack: Stack
     roles: dict[str, str]
     calls: dict[tuple[str, str], StackCall] = field(default_factory=dict)
-    _callers: dict[str, list[str]] = field(default_factory=dict)
-    _callees: dict[str, list[str]] = field(default_factory=dict)
+    callers: dict[str, list[str]] = field(default_factory=lambda: defaultdict(list))
+    callees: dict[str, list[str]] = field(default_factory=lambda: defaultdict(list))
 
     def add(
         self,
         source: str,
         to: str,
-        node: YamlNode | tuple[str, int],
+        node: SourceLocation,
         evidence: str,
-        confidence: str,
-        port: int | None = None,
+        confidence: str = CONFIDENCE_INFERRED,
+        shared_name: str | None = None,
     ) -> None:
         """Record that the service `source` calls the service `to`.
 
@@ -123,12 +139,13 @@ class CallCollector:
         """
         if source == to or (source, to) in self.calls:
             return
-        self._callers.setdefault(to, []).append(source)
-        self._callees.setdefault(source, []).append(to)
-        file, line = node if isinstance(node, tuple) else (node.file, node.line)
+        self.callers[to].append(source)
+        self.callees[source].append(to)
+        file, line = node if isinstance(node, tuple) else node.location
         shown = re.sub(r"(://[^:/@\s]*:)[^@\s]*@", r"\1***@", " ".join(evidence.split()))
+        kind = self._classify_call(source, to)
         self.calls[source, to] = StackCall(
-            source, to, shown[:160], file, line, confidence, self._classify_call(source, to), port
+            source, to, shown[:160], file, line, confidence, kind, shared_name=shared_name
         )
 
     def _classify_call(self, source: str, to: str) -> str:
@@ -137,27 +154,17 @@ class CallCollector:
             return "background"
         if self.roles[to] == "queue":
             return "queue"
-        watching = self.roles[source] in MONITORING_ROLES and self.roles[source] not in (
-            "dashboard",
-            "tool",
-        )
-        background = watching or self.roles[to] in (
-            "tracing",
-            "exporter",
-            "shipper",
-            "agent",
-            "docker",
-            "metrics",
-        )
-        return "background" if background else "request"
+        is_watching = self.roles[source] in set(MONITORING_ROLES) - {"dashboard", "tool"}
+        return "background" if is_watching or self.roles[to] in _TELEMETRY_ROLES else "request"
 
-    def list_callers(self, name: str) -> list[str]:
-        """Return the services that call the given one."""
-        return list(self._callers.get(name, ()))
+    def list_called_products(self, name: str) -> set[str]:
+        """Return the products, such as "redis", of the services that the given one calls."""
+        return {identify_service(self.stack.services[to]).product for to in self.callees[name]}
 
-    def list_callees(self, name: str) -> list[str]:
-        """Return the services that the given one calls."""
-        return list(self._callees.get(name, ()))
+    def list_reachable(self, name: str, role: str) -> list[str]:
+        """Return the other services with a role that share a network with the given one."""
+        others = (other for other, own in self.roles.items() if own == role and other != name)
+        return [other for other in others if self.stack.list_shared_networks(other, name)]
 
 
 def infer_calls(stack: Stack) -> list[StackCall]:
@@ -207,16 +214,6 @@ def list_loopback_stores(stack: Stack, service: StackService) -> list[tuple[str,
     return found
 
 
-def _has_known_calls(stack: Stack, name: str) -> bool:
-    """Return whether a service is a proxy whose configuration shows all its calls."""
-    return list_proxies(stack).get(name, StackProxy()).is_complete
-
-
-def _lists_backends(stack: Stack, name: str) -> bool:
-    """Return whether a service is a proxy or web server whose routes were read."""
-    return list_proxies(stack).get(name, StackProxy()).lists_backends
-
-
 def _merge_calls_to_replica_set(
     stack: Stack, calls: list[StackCall], replica_set: StackReplicaSet
 ) -> list[StackCall]:
@@ -253,21 +250,17 @@ def _merge_calls_to_replica_set(
 def _add_explicit_calls(graph: CallCollector) -> None:
     resolver = HostResolver(graph.stack)
     for name, service in graph.stack.services.items():
-        if _has_known_calls(graph.stack, name):
+        if get_proxy(graph.stack, name).is_complete:
             continue
         stored = _find_variables_only_written_to_config(service)
-        for key, text, node in iter_settings_that_may_hold_addresses(graph.stack, service):
+        for key, text, node in iter_settings_that_may_hold_addresses(service):
             if key in stored:
                 continue
             for host, port in find_hosts_and_ports_in_setting(text, key):
-                targets = resolver.list_services(name, host)
-                if not targets or (name, targets[0]) in graph.calls:
-                    continue
-                evidence = _format_address(key, host, port)
-                graph.add(name, targets[0], node, evidence, CONFIDENCE_EXPLICIT, port)
-                call = graph.calls.get((name, targets[0]))
-                if call and len(targets) > 1:
-                    graph.calls[name, call.to] = replace(call, shared_name=host.lower().rstrip("."))
+                if targets := resolver.list_services(name, host):
+                    evidence = _format_address(key, host, port)
+                    shared = host.lower().rstrip(".") if targets[1:] else None
+                    graph.add(name, targets[0], node, evidence, CONFIDENCE_EXPLICIT, shared)
 
 
 def _format_address(key: str, host: str, port: int | None) -> str:
@@ -283,7 +276,7 @@ def _add_calls_from_env_templates(graph: CallCollector) -> None:
     for name, service in stack.services.items():
         if graph.roles[name] not in ("app", "worker") or is_for_operators(service):
             continue
-        is_unconfigured = not graph.list_callees(name)
+        is_unconfigured = not graph.callees[name]
         for key, node in iter_template_variables(stack, service, is_unconfigured=is_unconfigured):
             for host, _ in find_hosts_and_ports_in_setting(str(node.value), key):
                 to = resolver.find_service(name, host)
@@ -291,7 +284,7 @@ def _add_calls_from_env_templates(graph: CallCollector) -> None:
                     continue
                 is_backend = graph.roles[to] != "proxy" and (to, name) not in graph.calls
                 if is_backend and stack.list_shared_networks(name, to):
-                    graph.add(name, to, node, f"{key}: {to}", CONFIDENCE_INFERRED)
+                    graph.add(name, to, node, f"{key}: {to}")
 
 
 def _add_calls_to_unused_data_stores(graph: CallCollector) -> None:
@@ -301,13 +294,11 @@ def _add_calls_to_unused_data_stores(graph: CallCollector) -> None:
         n: each for n, each in stack.services.items() if each.has_tasks and not is_one_shot(each)
     }
     for store, service in lasting.items():
-        clients = [
-            n for n in graph.list_callers(store) if graph.roles[n] not in ("tool", "exporter")
-        ]
-        is_unused = lasting.keys().isdisjoint(clients) and not graph.list_callees(store)
+        clients = [n for n in graph.callers[store] if graph.roles[n] not in ("tool", "exporter")]
+        is_unused = lasting.keys().isdisjoint(clients) and not graph.callees[store]
         if graph.roles[store] not in ("database", "cache", "search") or not is_unused:
             continue
-        if read_service_options(stack, service).values.get("primary", store) != store:
+        if read_service_options(service).values.get("primary", store) != store:
             continue  # A replica has a purpose without any client.
         apps = [
             name
@@ -318,14 +309,10 @@ def _add_calls_to_unused_data_stores(graph: CallCollector) -> None:
             and stack.list_shared_networks(name, store)
         ]
         apps = [name for name in apps if not is_named_like("frontend", lasting[name])] or apps
-        used = {
-            identify_service(stack.services[to]).product
-            for n in apps
-            for to in graph.list_callees(n)
-        }
-        if len(apps) == 1 and identify_service(service).product not in used:
+        product = identify_service(service).product
+        if len(apps) == 1 and product not in graph.list_called_products(apps[0]):
             evidence = f"{apps[0]} is the only backend that can reach {store}"
-            graph.add(apps[0], store, service.location, evidence, CONFIDENCE_INFERRED)
+            graph.add(apps[0], store, service.location, evidence)
 
 
 def _find_variables_only_written_to_config(service: StackService) -> set[str]:
@@ -344,7 +331,7 @@ def _find_variables_only_written_to_config(service: StackService) -> set[str]:
 
 
 def iter_settings_that_may_hold_addresses(
-    stack: Stack, service: StackService
+    service: StackService,
 ) -> Iterator[tuple[str, str, YamlNode]]:
     """Yield the key, text and YAML node of each service setting that could name another host.
 
@@ -364,7 +351,7 @@ def iter_settings_that_may_hold_addresses(
             elif option is None:
                 yield before, text, node
             before = option[1] if option is not None and option[2] is None else ""
-    for path, text in read_config_files(stack, service):
+    for path, text in read_config_files(service):
         for number, line in enumerate(text.splitlines(), 1):
             if not line.lstrip().startswith(("#", "//", ";")):
                 key, _, value = line.partition("=")
@@ -381,15 +368,15 @@ def _add_upstream_calls(graph: CallCollector) -> None:
             for to, (host, port, directive) in call.servers.items():
                 evidence = _format_address(directive.name, host, port)
                 evidence = f"a Traefik label of {to}" if directive.label else evidence
-                graph.add(name, to, directive.location, evidence, CONFIDENCE_EXPLICIT, port)
-                if not directive.label and len(resolver.list_services(name, host)) > 1:
-                    graph.calls[name, to] = replace(graph.calls[name, to], shared_name=host)
+                is_shared = not directive.label and resolver.list_services(name, host)[1:]
+                shared = host if is_shared else None
+                graph.add(name, to, directive.location, evidence, CONFIDENCE_EXPLICIT, shared)
 
 
 def _add_inferred_calls(graph: CallCollector) -> None:
     """Add the calls that a stack file implies without an address, such as by `depends_on`."""
     for name, service in graph.stack.services.items():
-        if not _lists_backends(graph.stack, name):
+        if not get_proxy(graph.stack, name).lists_backends:
             _add_dependency_calls(graph, name, service)
     stores = group_by_key(
         (identify_service(each).product, name)
@@ -401,28 +388,22 @@ def _add_inferred_calls(graph: CallCollector) -> None:
         _add_calls_typical_for_image(graph, service)
         if graph.roles[name] == "tunnel":
             _add_tunnel_to_proxy_call(graph, name)
-        if graph.roles[name] == "proxy" and not _lists_backends(graph.stack, name):
-            callee_roles = [graph.roles[to] for to in graph.list_callees(name)]
+        if graph.roles[name] == "proxy" and not get_proxy(graph.stack, name).lists_backends:
+            callee_roles = [graph.roles[to] for to in graph.callees[name]]
             if all(role in MONITORING_ROLES for role in callee_roles):
                 _add_proxy_calls(graph, name)
 
 
 def _add_dependency_calls(graph: CallCollector, name: str, service: StackService) -> None:
     """Add a call to each service in `depends_on` and `links` that is likely to be called."""
-    depends = [
-        (str(node.value), node)
-        for node in service.get_scalars_at_path("depends_on")
-        if node.value in graph.stack.services
-    ]
-    for node in service.get_scalars_at_path("links"):
-        linked = str(node.value).partition(":")[0]
-        if linked in graph.stack.services:
-            depends.append((linked, node))
+    nodes = [*service.get_scalars_at_path("depends_on"), *service.get_scalars_at_path("links")]
+    named = ((str(node.value).partition(":")[0], node) for node in nodes)
+    depends = [(target, node) for target, node in named if target in graph.stack.services]
     targets = [target for target, _ in depends]
     for target, node in depends:
         calls_all = identify_service(service).facts.get("calls_all_dependencies")
         if calls_all or _is_dependency_likely_called(graph, name, target, targets):
-            graph.add(name, target, node, f"depends_on: {target}", CONFIDENCE_INFERRED)
+            graph.add(name, target, node, f"depends_on: {target}")
 
 
 def _is_dependency_likely_called(
@@ -447,19 +428,16 @@ def _is_dependency_likely_called(
         return other in ("metrics", "search", "database", "app")
     if other in DATA_STORE_ROLES:
         product = identify_service(graph.stack.services[target]).product
-        if any(
-            product and identify_service(graph.stack.services[name]).product == product
-            for name in graph.list_callees(name)
-        ):
+        if product and product in graph.list_called_products(name):
             return False  # It already calls another store of the same product.
         # If another dependency calls the store, this service only waits for it.
         return role != "proxy" and not any(
-            target in graph.list_callees(name) for name in dependencies if name != target
+            target in graph.callees[name] for name in dependencies if name != target
         )
     if role == "proxy":
         return other not in ("tunnel", "worker", *MONITORING_ROLES) or other == "dashboard"
     return role in ("tracing", "app", "worker") and (
-        other == "tracing" or (other == "app" and not graph.list_callers(target))
+        other == "tracing" or (other == "app" and not graph.callers[target])
     )
 
 
@@ -470,22 +448,14 @@ def _add_calls_typical_for_image(graph: CallCollector, service: StackService) ->
     added. Metrics exporters are the exception: a call to each of them is added.
     """
     for role in identify_service(service).facts.get("typical_callees", ()):
-        candidates = [
-            name
-            for name, other in graph.roles.items()
-            if other == role
-            and name != service.name
-            and graph.stack.list_shared_networks(name, service.name)
-        ]
-        if any(graph.roles[name] == role for name in graph.list_callees(service.name)) or (
-            len(candidates) > 1 and role != "exporter"
-        ):
+        candidates = graph.list_reachable(service.name, role)
+        is_called = any(graph.roles[name] == role for name in graph.callees[service.name])
+        if is_called or (candidates[1:] and role != "exporter"):
             continue
+        node = service.get_yaml_node_at_path("image") or service.location
+        evidence = f"{service.image} normally calls it"
         for name in candidates:
-            node = service.get_yaml_node_at_path("image") or service.location
-            graph.add(
-                service.name, name, node, f"{service.image} normally calls it", CONFIDENCE_ASSUMED
-            )
+            graph.add(service.name, name, node, evidence, CONFIDENCE_ASSUMED)
 
 
 def _add_calls_from_variable_names(
@@ -498,10 +468,7 @@ def _add_calls_from_variable_names(
     """
     if graph.roles[service.name] not in ("app", "worker"):
         return
-    used = {
-        identify_service(graph.stack.services[name]).product
-        for name in graph.list_callees(service.name)
-    }
+    used = graph.list_called_products(service.name)
     stored = _find_variables_only_written_to_config(service)
     for key, node in service.get_mapping_at_path("environment").items():
         if key in stored:
@@ -511,25 +478,16 @@ def _add_calls_from_variable_names(
         stores = [x for x in candidates if graph.stack.list_shared_networks(x, service.name)]
         if product and stores:
             target = max(stores, key=lambda name: count_shared_prefix(name, service.name))
-            graph.add(service.name, target, node, f"{key} is set", CONFIDENCE_INFERRED)
+            graph.add(service.name, target, node, f"{key} is set")
 
 
 def _add_tunnel_to_proxy_call(graph: CallCollector, tunnel: str) -> None:
     """Add a call from a tunnel such as cloudflared to the stack's proxy."""
-    proxies = [
-        name
-        for name, role in graph.roles.items()
-        if role == "proxy" and graph.stack.list_shared_networks(tunnel, name)
-    ]
-    if proxies and not graph.list_callees(tunnel):
+    proxies = graph.list_reachable(tunnel, "proxy")
+    if proxies and not graph.callees[tunnel]:
         service = graph.stack.services[tunnel]
-        graph.add(
-            tunnel,
-            proxies[0],
-            service.get_yaml_node_at_path("image") or service.location,
-            f"{tunnel} is a tunnel in front of a proxy",
-            CONFIDENCE_INFERRED,
-        )
+        node = service.get_yaml_node_at_path("image") or service.location
+        graph.add(tunnel, proxies[0], node, f"{tunnel} is a tunnel in front of a proxy")
 
 
 def _add_proxy_calls(graph: CallCollector, proxy: str) -> None:
@@ -538,7 +496,7 @@ def _add_proxy_calls(graph: CallCollector, proxy: str) -> None:
     A likely backend is an application that shares a network with the proxy, publishes no port and
     has no other proxy. An API gateway has nothing else to do, so its backends may publish ports.
     """
-    callers = graph.list_callers(proxy)
+    callers = graph.callers[proxy]
     is_behind_proxy = any(graph.roles[caller] == "proxy" for caller in callers)
     product = identify_service(graph.stack.services[proxy]).product
     is_gateway = is_behind_proxy and product == "gateway"
@@ -546,12 +504,10 @@ def _add_proxy_calls(graph: CallCollector, proxy: str) -> None:
         is_unpublished = graph.roles[name] in ("app", "pages", "proxy") and not service.ports
         is_api = graph.roles[name] == "app" and not is_named_like("frontend", service)
         is_behind_gateway = is_gateway and is_api and name not in callers
-        has_proxy = any(graph.roles[caller] == "proxy" for caller in graph.list_callers(name))
+        has_proxy = any(graph.roles[caller] == "proxy" for caller in graph.callers[name])
         if has_proxy or not (is_unpublished or is_behind_gateway):
             continue
         may_serve_web = is_named_like("web", service) or not is_singleton(service)
         if may_serve_web and graph.stack.list_shared_networks(proxy, name) and service.task_count:
             node = graph.stack.services[proxy].location
-            graph.add(
-                proxy, name, node, f"{proxy} is the only proxy for {name}", CONFIDENCE_INFERRED
-            )
+            graph.add(proxy, name, node, f"{proxy} is the only proxy for {name}")

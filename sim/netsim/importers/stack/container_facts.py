@@ -44,7 +44,7 @@ class ContainerFact(NamedTuple):
     line: int
 
 
-def infer_stop_behavior(stack: Stack, service: StackService) -> StopBehavior | None:
+def infer_stop_behavior(service: StackService) -> StopBehavior | None:
     """Return how a service's container stops, or None if its program's preset says it."""
     program = identify_service(service)
     built = service.built_image
@@ -55,24 +55,24 @@ def infer_stop_behavior(stack: Stack, service: StackService) -> StopBehavior | N
         signal = None if is_own else Setting(["TERM"], built.location)
     if not signal and not service.process.parents:
         return None
-    settings = program.compute_settings(read_service_options(stack, service).values, cores=1)
+    settings = program.compute_settings(read_service_options(service).values, cores=1)
     is_custom = program.role == "app" and program.product in ("", "python")
     shutdown = settings.get("image.shutdown_time", "never" if is_custom else "")
     return find_stop_behavior(service.process, program, signal, has_handler=shutdown != "never")
 
 
-def infer_stop_exit_code(stack: Stack, service: StackService) -> int | None:
+def infer_stop_exit_code(service: StackService) -> int | None:
     """Return a container's exit code after the stop signal, or None if its preset says it."""
     if not service.stop_signal and not service.process.parents:
         return None
     program = identify_service(service)
-    options = read_service_options(stack, service).values
+    options = read_service_options(service).values
 
     def compute_own_code(*, has_parent: bool) -> int:
         settings = program.compute_settings(options, cores=1, has_parent=has_parent)
         return int(settings.get("image.stop_exit_code", 0))
 
-    stop = infer_stop_behavior(stack, service)
+    stop = infer_stop_behavior(service)
     if stop and stop.outcome == "ignores":
         return None
     own_code = compute_own_code(has_parent=any(each.forwards for each in service.process.parents))
@@ -82,9 +82,9 @@ def infer_stop_exit_code(stack: Stack, service: StackService) -> int | None:
     return None if code == compute_own_code(has_parent=False) else code
 
 
-def iter_container_guesses(stack: Stack, service: StackService, name: str) -> Iterator[Guess]:
+def iter_container_guesses(service: StackService, name: str) -> Iterator[Guess]:
     """Yield the guesses about commands that could not be read. `name` is that in the scenario."""
-    if value := _guess_stop_below_parent(stack, service):
+    if value := _guess_stop_below_parent(service):
         yield Guess("stop", (("services", name, "image", "shutdown_time"),), STOP_VALUES[value])
     # The checks of databases and proxies are their own tools.
     role = identify_program(service.image or "", software=identify_service(service).name).role
@@ -94,41 +94,38 @@ def iter_container_guesses(stack: Stack, service: StackService, name: str) -> It
         yield Guess("check", ((*path, "calls_service"),), ("true", "false"), (passes,))
 
 
-def _guess_stop_below_parent(stack: Stack, service: StackService) -> str | None:
+def _guess_stop_below_parent(service: StackService) -> str | None:
     """Return the guessed `shutdown_time`, if a parent process or a signal leaves it uncertain."""
-    stop = infer_stop_behavior(stack, service)
-    options = read_service_options(stack, service).values
+    stop = infer_stop_behavior(service)
+    options = read_service_options(service).values
     if stop and stop.cause == "no_handler" and identify_service(service).is_stop_guessed(options):
         return "0s"
     return "drain" if stop and stop.outcome == "unknown" else None
 
 
-def list_container_facts(stack: Stack, service: StackService) -> list[ContainerFact]:
+def list_container_facts(service: StackService) -> list[ContainerFact]:
     """Return what is known about a service's container. Paths start at the stack file."""
     folder = service.files.repository.folder
     return [
         ContainerFact(name, value, make_relative_path(file, folder), line)
-        for name, value, (file, line) in _iter_facts(stack, service)
+        for name, value, (file, line) in _iter_facts(service)
     ]
 
 
-def _iter_facts(stack: Stack, service: StackService) -> Iterator[tuple[str, int | str, Location]]:
+def _iter_facts(service: StackService) -> Iterator[tuple[str, int | str, Location]]:
     process = service.process
     folder = service.files.repository.folder
     if service.build:
-        yield (
-            "dockerfile",
-            make_relative_path(service.build.dockerfile, folder),
-            service.build.location,
-        )
+        dockerfile = make_relative_path(service.build.dockerfile, folder)
+        yield "dockerfile", dockerfile, service.build.location
     name = identify_service(service).name
     if name not in ("", "tool"):  # The client of a data store has no preset.
         named = service.get_yaml_node_at_path(NETSIM_EXTENSION_KEY, "software")
         found = (
             process.location if match_command(process.text) else identify_base_software(service)[1]
         )
-        yield "program", name, (named.file, named.line) if named else found
-    options = read_service_options(stack, service)
+        yield "program", name, named.location if named else found
+    options = read_service_options(service)
     for option, location in options.locations.items():
         yield option, options.values[option], location
     if process.parents and process.parents[0].forwards is not None:
@@ -137,8 +134,8 @@ def _iter_facts(stack: Stack, service: StackService) -> Iterator[tuple[str, int 
     if signal and name_signal(signal) != "SIGOTHER":
         yield "stop_signal", signal.words[0], signal.location
     if check := service.healthcheck:
-        yield "healthcheck", "on" if service.has_healthcheck else "off", (check.file, check.line)
-    for path, _ in read_config_files(stack, service):
+        yield "healthcheck", "on" if service.has_healthcheck else "off", check.location
+    for path, _ in read_config_files(service):
         yield "config", os.path.basename(path), (path, 0)
 
 
@@ -149,7 +146,7 @@ def find_container_notes(stack: Stack) -> Iterator[Finding]:
         if service.build or process.location[0] not in stack.files:
             facts = [
                 message("repository.fact", name=f.name, value=f.value, file=f.file, line=f.line)
-                for f in list_container_facts(stack, service)
+                for f in list_container_facts(service)
             ]
             evidence = service.build.evidence if service.build else None
             detail = message("repository.facts", service=name, facts=facts, evidence=evidence)
@@ -159,8 +156,9 @@ def find_container_notes(stack: Stack) -> Iterator[Finding]:
             yield make_finding("runtime-setting", process.location, detail)
         if not service.has_tasks or is_one_shot(service):
             continue  # It has no requests to finish.
-        stop = infer_stop_behavior(stack, service)
-        if stop and (stop.outcome != "unknown" or stop.cause == "signal" or _has_preset(service)):
+        stop = infer_stop_behavior(service)
+        has_preset = "image.shutdown_time" in identify_service(service).facts
+        if stop and (stop.outcome != "unknown" or stop.cause == "signal" or has_preset):
             detail = message(
                 "repository.stop",
                 service=name,
@@ -173,7 +171,3 @@ def find_container_notes(stack: Stack) -> Iterator[Finding]:
                 "stop-signal" if is_modeled else "other-setting", stop.location, detail
             )
     yield from stack.repository.notes
-
-
-def _has_preset(service: StackService) -> bool:
-    return "image.shutdown_time" in identify_service(service).facts

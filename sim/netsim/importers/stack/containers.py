@@ -92,7 +92,7 @@ def _list_images(
 def _read_builds(repository: Repository, service: StackService) -> Iterator[Build]:
     if node := service.get_yaml_node_at_path(NETSIM_EXTENSION_KEY, "dockerfile"):
         path = os.path.normpath(os.path.join(repository.folder, format_scalar(node.value)))
-        yield Build(path, "", "named", (node.file, node.line))
+        yield Build(path, "", "named", node.location)
     if node := service.get_yaml_node_at_path("build"):
         # With --project-directory, the paths of a file in `deploy` start above it.
         folders = (repository.folder, repository.project)
@@ -107,7 +107,7 @@ def _make_first_process(service: StackService, image: BuiltImage | None, workdir
         if nodes := service.get_scalars_at_path(key):
             settings.pop("CMD", None)
             words = [format_scalar(node.value) for node in nodes]
-            settings[keyword] = Setting(words, (nodes[0].file, nodes[0].line))
+            settings[keyword] = Setting(words, nodes[0].location)
     parts = [settings[keyword] for keyword in ("ENTRYPOINT", "CMD") if keyword in settings]
     init = service.get_yaml_node_at_path("init")
     has_init = init and init.value is True
@@ -116,9 +116,7 @@ def _make_first_process(service: StackService, image: BuiltImage | None, workdir
         {name: each.words[0] for name, each in service.variables.items()},
         parts[-1].location if parts else service.location,
         workdir,
-        (Parent("tini", forwards=True, location=(init.file, init.line)),)
-        if init and has_init
-        else (),
+        (Parent("tini", forwards=True, location=init.location),) if init and has_init else (),
     )
 
 

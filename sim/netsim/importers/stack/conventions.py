@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from functools import cache
 from typing import Any
 
 from netsim.core.data_files import load_data_table
@@ -14,7 +13,6 @@ from netsim.scenario.programs import MONITORING_ROLES, parse_image_version
 from netsim.scenario.yaml_tree import YamlNode
 
 
-@cache
 def _load_conventions() -> Any:
     return load_data_table("stack_conventions.yaml")
 
@@ -49,7 +47,6 @@ def is_named_like(kind: str, service: StackService) -> bool:
     in `flower-shop-api` shows that the match is part of a project's name.
     """
     words = _load_conventions()["words"]
-    image = re.split("[:@]", service.image.rpartition("/")[2])[0].lower()
     name = service.name.lower()
     template = "(?<![a-z])(?:{})(?![a-z])"
     if match := re.search(template.format(words[kind]), name):
@@ -57,13 +54,12 @@ def is_named_like(kind: str, service: StackService) -> bool:
         return kind in ("web", "frontend") or not is_prefix
     if kind == "operations" and re.fullmatch(words["site"], name):
         return False  # A service named `web` serves users, even if its image is named `console`.
-    return kind != "web" and re.fullmatch(words[kind], image) is not None
+    return kind != "web" and re.fullmatch(words[kind], service.image_name) is not None
 
 
 def list_admin_ports(service: StackService) -> list[int]:
     """Return the ports at which the program in a service's image can be reconfigured."""
-    name = re.split("[:@]", service.image.rpartition("/")[2])[0]
-    return list(_load_conventions()["admin_ports"].get(name, ()))
+    return list(_load_conventions()["admin_ports"].get(service.image_name, ()))
 
 
 def list_web_ports(service: StackService) -> list[StackPort]:

@@ -98,12 +98,12 @@ def separate_unchecked(stack: Stack, findings: Sequence[Finding]) -> list[Findin
     curable = [each for each in findings if _is_curable(stack, each)]
     kept = [each for each in findings if each not in curable]
     used = stack.variables
-    variables = list(dict.fromkeys((*used.missing_required_variables, *used.unset_variables)))
+    variables = sorted(used.missing_variables, key=lambda name: not used.missing_variables[name])
     missing = [each for each in curable if each.detail.code == "stack.missing_file"]
     files = list(dict.fromkeys(each.detail.params["path"] for each in missing))
     files = [path for path in files if path]  # An unset variable can be the whole path.
     places = [(each.file, each.line) for each in missing] + list(used.incomplete_lines)
-    places += [(node.file, node.line) for node in used.defaulted_variables.values()]
+    places += [node.location for node in used.defaulted_variables.values()]
     if not (variables or files or used.defaulted_variables):
         return kept
     defaults = list(used.defaulted_variables)
@@ -119,7 +119,7 @@ def find_dropped_settings(stack: Stack) -> Iterator[Finding]:
             service = stack.services.get(str(path[1])) if path[0] == "services" else None
             key = service and _name_dropped_setting(stack, service, variable, path[2:])
             if service and key:
-                shown = variable if variable in stack.variables.unset_variables else ""
+                shown = variable if variable in stack.variables.missing_variables else ""
                 detail = message(
                     "stack.dropped_setting", service=service.name, key=key, variable=shown
                 )
@@ -135,7 +135,7 @@ def _name_dropped_setting(
     key = ".".join(map(str, path)).removeprefix("deploy.")
     if get_pattern("deciding_key").fullmatch(key):
         node = service.node.find(path)  # A later file may have a value for it.
-        is_set = node and (node.file, node.line) not in stack.variables.incomplete_lines
+        is_set = node and node.location not in stack.variables.incomplete_lines
         return "" if is_set else key
     reference = rf"[\"']?\$\{{?{variable}\b"
     command = " ".join(node.text for node in service.arguments)

@@ -12,6 +12,7 @@ from netsim.importers.stack.proxy_calls import DraftUpstream
 from netsim.scenario.assumptions import Assumption
 from netsim.scenario.findings import Finding
 from netsim.scenario.problems import PathTuple
+from netsim.scenario.schema.targets import Target
 
 
 class ServiceCapacity(NamedTuple):
@@ -41,7 +42,7 @@ class ScenarioDraft:
         replica_sets: The settings of each replica set.
         swarm: The swarm's settings. Empty if the scenario refers to a stack file.
         tasks_by_node: The value of `swarm.tasks`, if the placement is known.
-        measurement_comment_by_path: A comment for each measured value, by its dotted path.
+        rate_comments: Where the rate of each measured workload comes from.
         origin: What a scenario without stack files was imported from.
         capacities: The CPUs and workers that each service of the stack has in total.
         duration_s: The duration of a run.
@@ -51,21 +52,21 @@ class ScenarioDraft:
         findings: The placement constraints for which nodes were guessed.
     """
 
-    nodes: dict[str, dict[str, object]]
-    services: dict[str, dict[str, object]] = field(default_factory=dict)
+    nodes: dict[str, dict[str, Any]]
+    services: dict[str, dict[str, Any]] = field(default_factory=dict)
     calls: dict[str, list[StackCall]] = field(default_factory=dict)
     upstreams: dict[str, dict[str, DraftUpstream]] = field(default_factory=dict)
-    load: dict[str, dict[str, object]] = field(default_factory=dict)
+    load: dict[str, dict[str, Any]] = field(default_factory=dict)
     assumptions: list[Assumption] = field(default_factory=list)
     header_comment_sentences: list[str] = field(default_factory=list)
     networks: dict[str, object] = field(default_factory=dict)
     external: dict[str, dict[str, str]] = field(default_factory=dict)
     outside: dict[str, str] = field(default_factory=dict)
-    queues: dict[str, object] = field(default_factory=dict)
+    queues: dict[str, dict[str, str]] = field(default_factory=dict)
     replica_sets: dict[str, dict[str, Any]] = field(default_factory=dict)
     swarm: dict[str, object] = field(default_factory=dict)
     tasks_by_node: dict[str, list[str]] = field(default_factory=dict)
-    measurement_comment_by_path: dict[str, str] = field(default_factory=dict)
+    rate_comments: dict[str, str] = field(default_factory=dict)
     origin: str = "a running swarm"
     capacities: dict[str, ServiceCapacity] = field(default_factory=dict)
     duration_s: int = 20
@@ -75,10 +76,14 @@ class ScenarioDraft:
     findings: list[Finding] = field(default_factory=list)
 
     @property
+    def external_load(self) -> dict[str, dict[str, Any]]:
+        """The settings of the workloads from outside."""
+        return {name: each for name, each in self.load.items() if each["from"] == "outside"}
+
+    @property
     def external_rps(self) -> float:
         """The total request rate of the workloads from outside."""
-        external = (each for each in self.load.values() if each["from"] == "outside")
-        return sum(parse_events_per_second(each["rate"]) for each in external)
+        return sum(parse_events_per_second(each["rate"]) for each in self.external_load.values())
 
     def record_assumption(
         self,
@@ -103,19 +108,40 @@ class ScenarioDraft:
         sets = self.replica_sets.items()
         return next((name for name, each in sets if service == each["members"][0]), service)
 
-    def remove_comments(self, path: str) -> None:
-        """Remove the assumptions and measurement comments of all values below a dotted key path."""
+    def remove_assumptions(self, path: str) -> None:
+        """Remove the assumptions about all values below a dotted key path."""
         keys = tuple(path.split("."))
-        comments = self.measurement_comment_by_path
         self.assumptions = [each for each in self.assumptions if each.path[: len(keys)] != keys]
-        self.measurement_comment_by_path = {
-            key: text for key, text in comments.items() if not key.startswith(f"{path}.")
-        }
+
+    def set_cpu_time(
+        self,
+        name: str,
+        cpu: dict[str, Any],
+        reason: str,
+        bounds: tuple[str, str] | None = None,
+        *,
+        is_fitted: bool = False,
+    ) -> None:
+        """Give a service a distribution of CPU times, and mark its mean as an estimate."""
+        ((kind, parameters),) = cpu.items()
+        work = self.services[name].setdefault("work", {})
+        if "cpu" in work:
+            self.remove_assumptions(f"services.{name}.work.cpu")
+        work["cpu"] = cpu
+        path = ("services", name, "work", "cpu", kind, "mean")
+        self.record_assumption(path, parameters["mean"], reason, bounds, is_fitted=is_fitted)
+
+    def list_callees(self, name: str) -> list[str]:
+        """Return the services that the calls and the routes of a service lead to."""
+        routes = self.services.get(name, {}).get("routes") or {}
+        targets = [call["to"] for route in routes.values() for call in route.get("calls", ())]
+        targets += [call.to for call in self.calls.get(name, ()) if not call.client]
+        return [Target.parse_url(target).name for target in targets]
 
     def remove_calls(self, service: str) -> None:
         """Remove the calls of a service, with their assumptions."""
         self.calls.pop(service, None)
-        self.remove_comments(f"services.{service}.calls")
+        self.remove_assumptions(f"services.{service}.calls")
 
     def scale_load(self, factor: float) -> None:
         """Multiply the rate of every workload, whether it is assumed or measured."""

@@ -317,7 +317,7 @@ class StackEditor:
         process_flag = facts.get("process_setting", "")
         for name, option in facts["options"].items():
             flags = option.get("flags", ())
-            old_count = read_service_options(stack, service).values.get(name, option.get("default"))
+            old_count = read_service_options(service).values.get(name, option.get("default"))
             if process_flag not in flags or not isinstance(old_count, int):
                 continue
             # Without `round`, a floating-point error such as 3.0000000001 would add a process.

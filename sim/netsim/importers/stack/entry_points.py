@@ -92,7 +92,7 @@ def build_call_tree(stack: Stack, graph: Sequence[StackCall], pending: Collectio
         for name, service in stack.services.items()
         if service.has_tasks and name not in pending
         if not (service.mode.endswith("-job") or has_finished(service))
-    } - auxiliary.keys()
+    } - set(auxiliary)
     calls = [
         call
         for call in graph
@@ -100,7 +100,7 @@ def build_call_tree(stack: Stack, graph: Sequence[StackCall], pending: Collectio
         and {call.source, call.to} <= running
         and stack.list_shared_networks(call.source, call.to)
     ]
-    tree = CallTree(_find_entry_points(stack, graph, calls, running), auxiliary=list(auxiliary))
+    tree = CallTree(_find_entry_points(stack, graph, calls, running), auxiliary=auxiliary)
     by_source = group_by_key((call.source, call) for call in calls)
     for entry_point in tree.entry_points:
         _add_reachable_calls_to_tree(entry_point.service, by_source, tree, [])
@@ -275,7 +275,8 @@ def _bypasses_proxy(stack: Stack, service: StackService, calls: Sequence[StackCa
     is_named_for_users = is_named_like("web", service) or is_named_like("frontend", service)
     if is_named_for_users or _is_known_to_browsers(stack, service):
         return False
-    if any(_find_outer_route(stack, each) for each in stack.services.values() if _is_site(each)):
+    sites = (x for x in stack.services.values() if infer_service_role(x) in _USER_FACING_ROLES)
+    if any(each.has_tasks and _find_outer_route(stack, each) for each in sites):
         return True
     return any(
         proxy.lists_backends
@@ -283,10 +284,6 @@ def _bypasses_proxy(stack: Stack, service: StackService, calls: Sequence[StackCa
         and any(port.published in _STANDARD_PORTS for port in stack.services[name].ports)
         for name, proxy in list_proxies(stack).items()
     )
-
-
-def _is_site(service: StackService) -> bool:
-    return service.has_tasks and infer_service_role(service) in _USER_FACING_ROLES
 
 
 def _describe_port(service: StackService, port: StackPort) -> StackEntryPoint:

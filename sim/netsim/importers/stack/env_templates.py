@@ -12,12 +12,11 @@ from pathlib import Path
 
 from netsim.importers.repository.files import Repository
 from netsim.importers.stack.conventions import get_pattern, is_named_like
+from netsim.importers.stack.interpolation import iter_assignments
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.normalize import get_list_items
 from netsim.importers.stack.service import StackService
 from netsim.scenario.yaml_tree import YamlNode
-
-_ASSIGNMENT_PATTERN = re.compile(r"\s*(?:export )?([A-Za-z_][\w.]*)\s*=(.*)")
 
 
 def iter_template_variables(
@@ -88,7 +87,5 @@ def _read_template(repository: Repository, env_file: str) -> dict[str, YamlNode]
     if file is None:
         return {}
     return {
-        match[1]: YamlNode(file.path, number, 1, match[2].partition(" #")[0])
-        for number, line in enumerate(file.text.splitlines(), 1)
-        if (match := _ASSIGNMENT_PATTERN.match(line[:1000]))
+        key: YamlNode(file.path, n, 1, text[:1000]) for n, key, text in iter_assignments(file.text)
     }

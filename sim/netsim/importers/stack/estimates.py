@@ -10,7 +10,7 @@ import itertools
 import math
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any, cast
+from typing import Any
 
 from netsim.core.formatting import join_with_conjunction
 from netsim.core.grouping import group_by_key
@@ -29,7 +29,6 @@ from netsim.importers.stack.external import find_external_addresses
 from netsim.importers.stack.given_nodes import build_given_nodes, spread_over_zones
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.nodes import (
-    AssumedNodes,
     estimate_cluster_nodes,
     list_unschedulable_services,
 )
@@ -38,7 +37,7 @@ from netsim.importers.stack.programs import (
     infer_service_role,
     read_service_options,
 )
-from netsim.importers.stack.proxies import OUTER_TRAEFIK, StackProxy, list_proxies
+from netsim.importers.stack.proxies import OUTER_TRAEFIK, get_proxy
 from netsim.importers.stack.proxy_calls import plan_upstreams
 from netsim.importers.stack.service import NODE_ID_HOSTNAME_PREFIX, StackService, parse_constraints
 from netsim.importers.stack.translate import (
@@ -78,12 +77,7 @@ def build_scenario_draft(
 ) -> ScenarioDraft:
     """Estimate everything that a scenario needs in addition to the stack file.
 
-    Args:
-        stack: The stack.
-        translator: The stack's services and networks as scenario keys.
-        graph: The calls between the services.
-        cluster: What the user has said about the nodes.
-        load: The total load in req/s, or None to assume it.
+    `load` is the total rate in req/s, or None to assume it.
     """
     draft = _draft_nodes(stack, cluster)
     draft.replica_sets = translator.translate_replica_sets()
@@ -106,7 +100,7 @@ def build_scenario_draft(
         for settings in draft.load.values():
             settings["timeout"] = DEFAULT_LLM_CLIENT_TIMEOUT
             # A connection is busy for much longer.
-            cast(Any, settings["connection"])["reuse_interval"] = DEFAULT_LLM_CLIENT_TIMEOUT
+            settings["connection"]["reuse_interval"] = DEFAULT_LLM_CLIENT_TIMEOUT
     _apply_replica_sets_to_draft(draft)
     _add_header_remarks(draft, stack, tree)
     return draft
@@ -116,11 +110,8 @@ def _draft_nodes(stack: Stack, cluster: ClusterOptions) -> ScenarioDraft:
     """Return a draft that has only nodes: the given groups, or else assumed ones."""
     if cluster.groups:
         return build_given_nodes(stack, cluster)
-    machines = estimate_cluster_nodes(stack, cluster.size, cluster.managers)
-    draft = ScenarioDraft(machines.groups, choices=machines.label_choices)
-    if cluster.size is None:
-        _record_node_assumptions(draft, machines)
-    elif cluster.managers is None and cluster.size[0] > 1:
+    draft = estimate_cluster_nodes(stack, cluster.size, cluster.managers)
+    if cluster.size and cluster.managers is None and cluster.size[0] > 1:
         group = next(name for name, each in draft.nodes.items() if each.get("role") == "manager")
         draft.record_assumption(f"nodes.{group}.role", "manager", "roles are not in the stack file")
     if cluster.zones:
@@ -130,7 +121,7 @@ def _draft_nodes(stack: Stack, cluster: ClusterOptions) -> ScenarioDraft:
 
 def _assume_external_subnets(draft: ScenarioDraft, stack: Stack) -> None:
     """Give a subnet to each external network that cannot work with Docker's default one."""
-    nodes = sum(cast(int, each["count"]) for each in draft.nodes.values())
+    nodes = sum(each["count"] for each in draft.nodes.values())
     for index, name in enumerate(stack.resources_by_section["networks"]):
         if not stack.is_external("networks", name) or is_node_local_network(stack, name):
             continue
@@ -138,20 +129,10 @@ def _assume_external_subnets(draft: ScenarioDraft, stack: Stack) -> None:
         tasks = sum(nodes if "global" in each.mode else each.task_count for each in services)
         if tasks + len(services) + min(nodes, tasks) >= DEFAULT_SUBNET_ADDRESSES:
             subnet = f"10.{128 + index % 128}.0.0/16"
-            draft.networks[sanitize_network_name(name)] = {"subnet": subnet}
+            network = sanitize_network_name(name)
+            draft.networks[network] = {"subnet": subnet}
             reason = "the network is external, and its tasks do not fit into the default /24"
-            draft.record_assumption(
-                ("networks", sanitize_network_name(name), "subnet"), subnet, reason
-            )
-
-
-def _record_node_assumptions(draft: ScenarioDraft, machines: AssumedNodes) -> None:
-    reason = "; ".join(["nodes are not in the stack file", *machines.sizing_reasons])
-    for group, settings in machines.groups.items():
-        cores = str(settings["cores"])
-        core_range = (str(max(2, machines.min_cores)), str(max(16, int(cores))))
-        draft.record_assumption(f"nodes.{group}.count", str(settings["count"]), reason)
-        draft.record_assumption(f"nodes.{group}.cores", cores, reason, core_range)
+            draft.record_assumption(("networks", network, "subnet"), subnet, reason)
 
 
 def _apply_replica_sets_to_draft(draft: ScenarioDraft) -> None:
@@ -179,51 +160,43 @@ def _add_services(
 
     Each service that receives requests gets an estimated CPU time and its calls to other services.
     """
-    proxies = list_proxies(stack)
+    names = translator.names
     routes = list_split_targets(stack, tree)
+    stores = {name for name, each in stack.services.items() if identify_service(each).is_stateful}
     incoming = group_by_key((call.to, call) for calls in tree.calls.values() for call in calls)
-    for name, service in stack.services.items():
-        settings = draft.services.setdefault(translator.names[name], {})
-        if name in tree.calls:
-            _set_assumed_cpu_and_memory(
-                draft,
-                translator.names[name],
-                service,
-                _find_typical_cpu_and_memory(stack, incoming.get(name, ()), name),
-            )
-            proxy = proxies.get(name, StackProxy())
-            callees = [call.to for call in tree.calls[name] if not call.shared_name]
-            upstreams = plan_upstreams(proxy, callees, translator.names, routes)
-            draft.upstreams[translator.names[name]] = upstreams
+    for own_name, service in stack.services.items():
+        name = names[own_name]
+        settings = draft.services.setdefault(name, {})
+        if own_name in tree.calls:
+            basis = _find_typical_cpu_and_memory(stack, incoming.get(own_name, ()), own_name)
+            _set_assumed_cpu_and_memory(draft, name, service, basis)
+            callees = [call.to for call in tree.calls[own_name] if not call.shared_name]
+            upstreams = plan_upstreams(get_proxy(stack, own_name), callees, names, routes)
+            draft.upstreams[name] = upstreams
             pooled = {member for each in upstreams.values() for member in each.members[1:]}
             calls = [
                 replace(
                     call,
-                    to=translator.names[call.to],
-                    hosts=tuple(translator.names[host] for host in call.hosts),
+                    to=names[call.to],
+                    hosts=tuple(names[host] for host in call.hosts),
                     count=_get_call_cost(stack, call).get("count", 1),
                 )
-                for call in tree.calls[name]
-                if translator.names[call.to] not in pooled
+                for call in tree.calls[own_name]
+                if names[call.to] not in pooled
             ]
-            if len(calls) < 2 or name not in routes:
-                draft.calls[translator.names[name]] = calls
-                if infer_service_role(service) != "proxy" or calls[1:]:
-                    apps = {translator.names[x] for x in callees if _is_application(stack, x)}
-                    draft.guessed_calls += (call for call in calls if call.to in apps)
+            if calls[1:] and own_name in routes:
+                targets = [call.to for call in calls]
+                settings["routes"] = _build_equal_share_proxy_routes(draft, own_name, targets)
             else:
-                settings["routes"] = _build_equal_share_proxy_routes(
-                    draft, name, [call.to for call in calls]
-                )
-        _adapt_constraints(draft, translator.names[name], service)
+                draft.calls[name] = calls
+                if infer_service_role(service) != "proxy" or calls[1:]:
+                    apps = {names[x] for x in callees if x not in stores}
+                    draft.guessed_calls += (call for call in calls if call.to in apps)
+        _adapt_constraints(draft, name, service)
         if service.mode.endswith("-job"):
             settings["image"] = {"job_duration": "30s"}
-            path = f"services.{translator.names[name]}.image.job_duration"
+            path = f"services.{name}.image.job_duration"
             draft.record_assumption(path, "30s", "run time of one task of this job", ("1s", "1h"))
-
-
-def _is_application(stack: Stack, name: str) -> bool:
-    return not identify_service(stack.services[name]).is_stateful
 
 
 def _add_external_services(draft: ScenarioDraft, stack: Stack, translator: StackTranslator) -> None:
@@ -312,9 +285,9 @@ def _set_assumed_cpu_and_memory(
     """
     cost, subject = basis
     low, value, high = cost["cpu"]
-    draft.services[name]["work"] = {"cpu": {"exponential": {"mean": value}}}
-    path = f"services.{name}.work.cpu.exponential.mean"
-    draft.record_assumption(path, value, f"CPU time per {subject}", (low, high))
+    draft.set_cpu_time(
+        name, {"exponential": {"mean": value}}, f"CPU time per {subject}", (low, high)
+    )
     if memory := cost.get("memory"):
         limit = service.get_text_at_path("deploy", "resources", "limits", "memory")
         if limit.isdecimal() and 0 < int(limit) < parse_memory(memory):
@@ -371,13 +344,13 @@ def _fit_load_to_limits(
     for service in stack.services.values():
         name = translator.names[service.name]
         tasks = service.task_count or 1
-        options = read_service_options(stack, service).values
+        options = read_service_options(service).values
         settings = identify_service(service).compute_settings(options, cores)
         cpus = min(service.get_cpus("limits") or cores, settings.get("work.threads", cores))
         draft.capacities[name] = ServiceCapacity(
             tasks * cpus, tasks * settings.get("work.workers", math.inf)
         )
-        workloads: Any = [w for w in draft.load.values() if Target.parse_url(w["to"]).name == name]
+        workloads = [w for w in draft.load.values() if Target.parse_url(w["to"]).name == name]
         # Half of the file descriptors are left for the service's own calls and files. The limits
         # are those of one task, so that a change in replicas does not change the clients.
         limit = min(settings.get("work.connections", math.inf), _get_open_file_limit(service) // 2)
@@ -409,7 +382,6 @@ def _add_workloads(
         each for each in tree.entry_points if each.port and _keeps_its_port(stack, translator, each)
     ]
     rate = (load or default_rps) / (len(entry_points) + len(outer) or 1)
-    reason = "" if load else "the load is not in the stack file"
     if outer:
         used = {port.published for each in stack.services.values() for port in each.ports}
         first = outer[0]
@@ -421,22 +393,19 @@ def _add_workloads(
         )
     for entry_point in entry_points:
         target = translator.names.get(entry_point.service, entry_point.service)
-        _add_workload(
-            draft,
-            "users" if len(entry_points) == 1 else f"users-of-{target}",
-            f"{target}:{entry_point.port}",
-            rate * (1 if entry_point.service in stack.services else len(outer)),
-            reason and f"{reason}; {entry_point.evidence}",
-        )
+        name = "users" if len(entry_points) == 1 else f"users-of-{target}"
+        services = 1 if entry_point.service in stack.services else len(outer)
+        draft.load[name] = build_workload(f"{target}:{entry_point.port}", rate * services)
+        if not load:
+            reason = f"the load is not in the stack file; {entry_point.evidence}"
+            draft.record_assumption(f"load.{name}.rate", draft.load[name]["rate"], reason)
 
 
 def _keeps_its_port(stack: Stack, translator: StackTranslator, entry: StackEntryPoint) -> bool:
     """Return False if Docker refuses the port of an entry point, because another service has it."""
-    for port in stack.services[entry.service].ports:
-        if port.published and port.published == entry.port and port.mode != "host":
-            owner = translator.publishing_service_by_port.get((port.published, port.protocol))
-            return owner in (entry.service, None)
-    return True
+    ports = (each for each in stack.services[entry.service].ports if each.published == entry.port)
+    owner = translator.publishing_service_by_port.get((entry.port or 0, "tcp"), entry.service)
+    return owner == entry.service or all(each.mode == "host" for each in ports)
 
 
 def describe_equal_split(proxy: str) -> str:
@@ -454,17 +423,15 @@ def _build_equal_share_proxy_routes(
     return {f"/{target}": {"calls": [{"to": draft.get_target_name(target)}]} for target in targets}
 
 
-def _add_workload(draft: ScenarioDraft, name: str, target: str, rate: float, reason: str) -> None:
-    value = format_events_per_second(rate)
-    draft.load[name] = {
+def build_workload(target: str, rps: float) -> dict[str, Any]:
+    """Return the settings of users outside the swarm, with the assumed kind of client."""
+    return {
         "from": "outside",
         "to": target,
-        "rate": value,
+        "rate": format_events_per_second(rps),
         "connection": dict(DEFAULT_CLIENT),
         "timeout": DEFAULT_CLIENT_TIMEOUT,
     }
-    if reason:
-        draft.record_assumption(f"load.{name}.rate", value, reason)
 
 
 def _add_external_proxy_service(
@@ -478,52 +445,35 @@ def _add_external_proxy_service(
 
     The proxy forwards external requests to the entry points of the imported stack.
     """
+    name = EXTERNAL_PROXY_SERVICE_NAME
+    backends = [each.service for each in entry_points]
     networks: list[str] = []
-    for entry_point in entry_points:
-        service = stack.services[entry_point.service]
-        shared = [name for name in service.networks if stack.is_external("networks", name)] or list(
-            service.networks
-        )
-        networks += (
-            [sanitize_network_name(shared[0])]
-            if not set(map(sanitize_network_name, service.networks)) & set(networks)
-            else []
-        )
-    low, value, high = identify_program("", software="proxy").facts["cost"]["cpu"]
-    settings: dict[str, object] = {
+    for backend in backends:
+        own = list(stack.services[backend].networks)
+        if set(networks).isdisjoint(map(sanitize_network_name, own)):
+            shared = next((each for each in own if stack.is_external("networks", each)), own[0])
+            networks.append(sanitize_network_name(shared))
+    settings = draft.services[name] = {
         "mode": "global",  # With fewer tasks, its own outage would pass for the stack's.
         "networks": networks,
         "ports": [f"{port}:80"],
         "ulimits": {"nofile": EXTERNAL_PROXY_OPEN_FILES},
-        "work": {"cpu": {"exponential": {"mean": value}}},
     }
-    if len(entry_points) > 1:
-        settings["routes"] = _build_equal_share_proxy_routes(
-            draft,
-            EXTERNAL_PROXY_SERVICE_NAME,
-            [translator.names[entry_point.service] for entry_point in entry_points],
-        )
-    traefik = list_proxies(stack).get(OUTER_TRAEFIK, StackProxy())
-    upstreams = plan_upstreams(traefik, [e.service for e in entry_points], translator.names, {})
-    draft.upstreams[EXTERNAL_PROXY_SERVICE_NAME] = upstreams
+    low, value, high = identify_program("", software="proxy").facts["cost"]["cpu"]
+    reason = "CPU time per request of a proxy"
+    draft.set_cpu_time(name, {"exponential": {"mean": value}}, reason, (low, high))
+    targets = [translator.names[each] for each in backends]
+    if targets[1:]:
+        settings["routes"] = _build_equal_share_proxy_routes(draft, name, targets)
+    else:
+        (first,) = entry_points
+        evidence = first.evidence, stack.services[first.service].location[0], first.line
+        draft.calls[name] = [StackCall(name, targets[0], *evidence, CONFIDENCE_INFERRED, "request")]
+    upstreams = plan_upstreams(get_proxy(stack, OUTER_TRAEFIK), backends, translator.names, {})
+    draft.upstreams[name] = upstreams
     kinds = ["traefik", "proxy"] if upstreams else ["proxy", "traefik"]
     settings["software"] = kinds[0]
-    draft.choices["services", EXTERNAL_PROXY_SERVICE_NAME, "software"] = [*kinds]
-    draft.services[EXTERNAL_PROXY_SERVICE_NAME] = settings
-    path = f"services.{EXTERNAL_PROXY_SERVICE_NAME}.work.cpu.exponential.mean"
-    draft.record_assumption(path, value, "CPU time per request of a proxy", (low, high))
-    if len(entry_points) == 1:
-        first = entry_points[0]
-        call = StackCall(
-            EXTERNAL_PROXY_SERVICE_NAME,
-            translator.names[first.service],
-            first.evidence,
-            stack.services[first.service].location[0],
-            first.line,
-            CONFIDENCE_INFERRED,
-            "request",
-        )
-        draft.calls[EXTERNAL_PROXY_SERVICE_NAME] = [call]
+    draft.choices["services", name, "software"] = [*kinds]
 
 
 def _add_header_remarks(draft: ScenarioDraft, stack: Stack, tree: CallTree) -> None:

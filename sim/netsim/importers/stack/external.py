@@ -66,7 +66,7 @@ def _iter_addresses(stack: Stack, service: StackService) -> Iterator[ExternalAdd
     unset = stack.origins.get(service.name, stack).variables.unset_variable_paths
     unset_keys = {*unset, *(path[-1] for paths in unset.values() for path in paths)}
     unknown: dict[str, YamlNode] = {}
-    for key, text, node in iter_settings_that_may_hold_addresses(stack, service):
+    for key, text, node in iter_settings_that_may_hold_addresses(service):
         if kind := _classify(key, text):
             hosts = [host for host, _ in find_hosts_and_ports_in_setting(text, key)]
             if hosts and is_remote(hosts[0]):

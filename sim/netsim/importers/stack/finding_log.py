@@ -17,29 +17,19 @@ FINDING_IGNORED_SETTING = "ignored-setting"
 
 
 class FindingLog(list[Finding]):
-    """The problems found while reading a stack file, in order and without duplicates."""
+    """The problems found while reading a stack file, in order."""
 
     def add(
         self, code: str, location: SourceLocation, detail: Message, fix: Message | None = None
     ) -> None:
-        """Record a problem in a stack file and an optional fix. Duplicates are ignored."""
-        finding = make_finding(code, location, detail, fix)
-        if finding not in self:
-            self.append(finding)
+        """Record a problem in a stack file and an optional fix."""
+        self.append(make_finding(code, location, detail, fix))
 
     def add_docker_rejection(
         self, location: SourceLocation, detail: Message | str, fix: Message | None = None
     ) -> None:
-        """Record a reason why Docker rejects the stack.
-
-        Args:
-            location: Where the problem is.
-            detail: What is wrong. A string is an error that is quoted from the Docker CLI.
-            fix: What to do about it.
-        """
-        finding = make_docker_rejection(location, detail, fix)
-        if finding not in self:
-            self.append(finding)
+        """Record the result of `make_docker_rejection`."""
+        self.append(make_docker_rejection(location, detail, fix))
 
 
 def make_docker_rejection(

@@ -10,7 +10,6 @@ import re
 import string
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple
 
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
@@ -27,18 +26,13 @@ from netsim.importers.stack.nodes import (
     describe_attributes,
 )
 from netsim.importers.stack.programs import identify_service
-from netsim.importers.stack.service import StackService, is_kept_on_managers, parse_constraints
+from netsim.importers.stack.service import (
+    Constraint,
+    is_kept_on_managers,
+    parse_constraints,
+)
 from netsim.scenario.cluster_options import ClusterOptions, GivenGroup, GivenLabel
 from netsim.scenario.findings import make_finding
-from netsim.scenario.yaml_tree import YamlNode
-
-
-class _Rule(NamedTuple):
-    key: str
-    operator: str
-    value: str
-    service: StackService
-    node: YamlNode
 
 
 @dataclass(slots=True, eq=False)
@@ -92,8 +86,7 @@ def spread_over_zones(draft: ScenarioDraft, stack: Stack, count: int) -> None:
     """Give each node of a draft a zone, in turn."""
     key, zones = _name_zones(stack, count)
     position = 0
-    for name, group in draft.nodes.items():
-        settings: Any = group
+    for name, settings in draft.nodes.items():
         in_turn = [zones[(position + index) % count] for index in range(settings["count"])]
         settings.setdefault("labels", {})[key] = _shorten(in_turn)
         draft.choices.pop(("nodes", name, "labels", key), None)
@@ -108,13 +101,13 @@ def _connect_zones(draft: ScenarioDraft, key: str, count: int) -> None:
         draft.record_assumption("fabric.wan.latency", latency, "one way, between a cloud's zones")
 
 
-def _list_rules(stack: Stack) -> list[_Rule]:
+def _list_rules(stack: Stack) -> list[Constraint]:
     return [
-        _Rule(key, operator, value, service, node)
+        rule
         for service in stack.services.values()
         if service.has_tasks
-        for key, operator, value, node in parse_constraints(service)
-        if key in (ROLE, HOSTNAME) or key.startswith((NODE_LABEL, ENGINE_LABEL))
+        for rule in parse_constraints(service)
+        if rule.key in (ROLE, HOSTNAME) or rule.key.startswith((NODE_LABEL, ENGINE_LABEL))
     ]
 
 
@@ -146,7 +139,7 @@ def _is_same_word(first: str, second: str) -> bool:
     return first.casefold().removesuffix("s") == second.casefold().removesuffix("s")
 
 
-def _settle(nodes: Sequence[_Node], rule: _Rule) -> bool:
+def _settle(nodes: Sequence[_Node], rule: Constraint) -> bool:
     """Give a constraint's value to the nodes whose name or role it fits. Say if any node has it."""
     if any(node.has(rule.key, rule.value) for node in nodes):
         return True
@@ -168,14 +161,14 @@ def _settle(nodes: Sequence[_Node], rule: _Rule) -> bool:
 def _guess_all(
     draft: ScenarioDraft,
     nodes: Sequence[_Node],
-    rules: Sequence[_Rule],
-    unsettled: Sequence[Sequence[_Rule]],
-) -> list[tuple[_Rule, list[_Node]]]:
+    rules: Sequence[Constraint],
+    unsettled: Sequence[Sequence[Constraint]],
+) -> list[tuple[Constraint, list[_Node]]]:
     """Guess the nodes for each constraint that fits no group, and add a finding for it."""
     by_service = group_by_key((rule.service.name, rule) for rule in rules)
     needed = [[rule for rule in alike if rule.operator == "=="] for alike in unsettled]
     needed = [alike for alike in needed if alike]
-    guessed: list[tuple[_Rule, list[_Node]]] = []
+    guessed: list[tuple[Constraint, list[_Node]]] = []
     for index, alike in enumerate(needed):
         first = alike[0]
         others = [x for rule in alike for x in by_service[rule.service.name] if x.key != first.key]
@@ -190,7 +183,9 @@ def _guess_all(
     return guessed
 
 
-def _list_candidates(nodes: Sequence[_Node], rule: _Rule, others: Sequence[_Rule]) -> list[_Node]:
+def _list_candidates(
+    nodes: Sequence[_Node], rule: Constraint, others: Sequence[Constraint]
+) -> list[_Node]:
     """Return the nodes that can get a value, if possible those that meet its services' rules."""
     free = [node for node in nodes if rule.key not in node.attributes]
     for key, operator, value, _, _ in others:
@@ -198,7 +193,7 @@ def _list_candidates(nodes: Sequence[_Node], rule: _Rule, others: Sequence[_Rule
     return [node for node in free if not node.group.is_manager] or free
 
 
-def _choose_nodes(free: Sequence[_Node], alike: Sequence[_Rule], rivals: int) -> list[_Node]:
+def _choose_nodes(free: Sequence[_Node], alike: Sequence[Constraint], rivals: int) -> list[_Node]:
     """Choose one node or a group. `rivals` further values of the label still need nodes."""
     if not free:
         return []
@@ -212,14 +207,16 @@ def _choose_nodes(free: Sequence[_Node], alike: Sequence[_Rule], rivals: int) ->
 
     by_group = group_by_key((node.group, node) for node in free)
     members = by_group[max(by_group, key=rank)]
-    has_copies = any(each.task_count > 1 or "global" in each.mode for each in services)
+    has_copies = any(each.has_copies for each in services)
     if alike[0].key == HOSTNAME or not (has_copies or alike[0].key.startswith(ENGINE_LABEL)):
         return members[:1]
     sharing = max(1, rivals + 2 - len(by_group))
     return members[: max(1, len(members) // sharing)]
 
 
-def _add_finding(draft: ScenarioDraft, alike: Sequence[_Rule], chosen: Sequence[_Node]) -> None:
+def _add_finding(
+    draft: ScenarioDraft, alike: Sequence[Constraint], chosen: Sequence[_Node]
+) -> None:
     rule = alike[0]
     is_group = bool(chosen[1:])
     where = "" if not chosen else chosen[0].group.name if is_group else chosen[0].name
@@ -257,7 +254,7 @@ def _shorten(values: list[str]) -> str | list[str]:
 
 
 def _record_guessed_labels(
-    draft: ScenarioDraft, guessed: Sequence[tuple[_Rule, list[_Node]]]
+    draft: ScenarioDraft, guessed: Sequence[tuple[Constraint, list[_Node]]]
 ) -> None:
     """Mark a guessed label of one node as a choice, whose alternative is its whole group."""
     for rule, chosen in guessed:
@@ -265,8 +262,7 @@ def _record_guessed_labels(
             continue
         name = chosen[0].group.name
         key = rule.key.removeprefix(NODE_LABEL)
-        settings: Any = draft.nodes[name]
-        values = settings["labels"][key]
+        values = draft.nodes[name]["labels"][key]
         if isinstance(values, list) and set(values) == {rule.value, NO_VALUE}:
             draft.choices["nodes", name, "labels", key] = [values, rule.value]
 

@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 
 from netsim.core.messages import message
-from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
+from netsim.importers.stack.addresses import list_hosts_in_command
 from netsim.importers.stack.host_names import (
     HostResolver,
 )
@@ -23,14 +23,14 @@ from netsim.scenario.findings import Finding, SourceLocation, make_finding
 _FAILURE_SUFFIX_PATTERN = re.compile(r"\|\| ?(?:exit [1-9]\d*|false|kill\b[^;&|]*)")
 #: A command that can pass although one of its parts fails, or that resolves names by itself.
 _ALTERNATIVE_PATTERN = re.compile(r"\|\||;\s*\S|(?:^|\s)!\s|--(?:resolve|connect-to|unix-socket)\b")
-_HOST_HEADER_PATTERN = re.compile(r"(?i)\bhost: ?\S+")
 
 
 def find_health_check_cycles(stack: Stack) -> Iterator[Finding]:
     """Yield an error for each group of services that can never become healthy."""
     commands = {name: _get_strict_command(each) for name, each in stack.services.items()}
     resolver = HostResolver(stack)
-    awaited = {name: _find_awaited(resolver, name, text) for name, text in commands.items()}
+    named = {name: list_hosts_in_command(text) for name, text in commands.items()}
+    awaited = {name: resolver.map_contacted_services(name, hosts) for name, hosts in named.items()}
     for name, hosts in awaited.items():
         if name in hosts:
             detail = message("stack.health_check_own_name", service=name, host=hosts[name])
@@ -51,18 +51,6 @@ def _get_strict_command(service: StackService) -> str:
     # Semicolons and alternatives in quoted code are not the shell's.
     is_shell = service.health_test[:1] != ("CMD",) or re.search(r"sh -\w*c ", text)
     return "" if is_shell and _ALTERNATIVE_PATTERN.search(text) else text
-
-
-def _find_awaited(resolver: HostResolver, name: str, command: str) -> dict[str, str]:
-    """Return the services that the health check of `name` connects to, and its name for each."""
-    # This name is in the container's /etc/hosts.
-    own = resolver.stack.services[name].get_text_at_path("hostname").lower()
-    awaited: dict[str, str] = {}
-    for host, _ in find_hosts_and_ports_in_setting(_HOST_HEADER_PATTERN.sub("", command)):
-        owners = resolver.list_services(name, host)
-        if len(owners) == 1 and host.lower() != own:
-            awaited.setdefault(owners[0], host)
-    return awaited
 
 
 def _list_cycles(awaited: Mapping[str, Mapping[str, str]]) -> list[tuple[str, ...]]:

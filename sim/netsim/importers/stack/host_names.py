@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from netsim.core.grouping import group_by_key
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.normalize import get_list_items
@@ -42,6 +44,16 @@ class HostResolver:
     def find_service(self, source: str, host: str) -> str | None:
         """Return the first of `list_services`, if there is one."""
         return next(iter(self.list_services(source, host)), None)
+
+    def map_contacted_services(self, source: str, hosts: Iterable[str]) -> dict[str, str]:
+        """Return the services that hosts in a command of `source` can only mean, with the host."""
+        own = self.stack.services[source].get_text_at_path("hostname").lower()  # In /etc/hosts.
+        contacted: dict[str, str] = {}
+        for host in hosts:
+            owners = self.list_services(source, host)
+            if len(owners) == 1 and host.lower() != own:
+                contacted.setdefault(owners[0], host)
+        return contacted
 
     def list_services(self, source: str, host: str) -> list[str]:
         """Return the services that `host` can mean in the settings of the service `source`.

@@ -17,7 +17,7 @@ from netsim.importers.stack.finding_log import FindingLog
 from netsim.importers.stack.include import read_stack_with_env_files
 from netsim.importers.stack.lint import collect_findings
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.proxies import list_proxies
+from netsim.importers.stack.proxies import get_proxy, list_proxies
 from netsim.importers.stack.reimport import format_import, hash_call
 from netsim.importers.stack.translate import StackTranslator
 from netsim.importers.stack.writer import YamlBlock, format_draft_as_yaml_blocks, join_yaml_blocks
@@ -47,6 +47,7 @@ class ImportedStack:
         is_standalone: Whether the scenario is complete, with no stack file to refer to.
         traces: What was read from trace files, as plain data. Empty without traces.
         routes_by_service: The routes and calls that the traces show, as plain data.
+        measured: The usage of a running swarm's services and nodes, and the data that is missing.
     """
 
     stack: Stack
@@ -60,6 +61,7 @@ class ImportedStack:
     is_standalone: bool = False
     traces: Mapping[str, Any] = field(default_factory=dict, kw_only=True)
     routes_by_service: Mapping[str, Any] = field(default_factory=dict, kw_only=True)
+    measured: Mapping[str, Any] = field(default_factory=dict, kw_only=True)
 
     @property
     def assumptions(self) -> list[Assumption]:
@@ -112,8 +114,8 @@ class ImportedStack:
 
     def _describe_upstream(self, call: StackCall) -> dict[str, Any]:
         """Return the pool and the settings of a call that a proxy's configuration shows."""
-        proxy = list_proxies(self.stack).get(call.source)
-        if (upstream := proxy.get_call(call.to) if proxy else None) is None:
+        upstream = get_proxy(self.stack, call.source).get_call(call.to)
+        if upstream is None:
             return {}
         settings = {
             key: {"value": value, "file": each.location[0], "line": each.location[1]}
@@ -145,28 +147,26 @@ class ImportedStack:
                 "calls": calls,
             }
             if service.build:
-                facts = list_container_facts(self.stack, service)
+                facts = list_container_facts(service)
                 services[name]["facts"] = [each._asdict() for each in facts]
         if self.traces:
             for name in self.draft.services:
                 own = next((key for key, value in self.names.items() if value == name), name)
                 entry = services.setdefault(own, {"image": None, "replicas": 1, "calls": []})
                 entry["routes"] = self.routes_by_service.get(name, {})
+        problems, unmodeled = self.split_findings()
         return {
             "services": services,
             "replica_sets": self.draft.replica_sets,
             **({"external": self.draft.external} if self.draft.external else {}),
             **({"traces": self.traces} if self.traces else {}),
-            **{
-                key: [finding.model_dump(mode="json", context=render) for finding in findings]
-                for key, findings in zip(
-                    ("findings", "not_modeled"), self.split_findings(), strict=True
-                )
-            },
+            "findings": [each.model_dump(mode="json", context=render) for each in problems],
+            "not_modeled": [each.model_dump(mode="json", context=render) for each in unmodeled],
             "assumptions": [
                 assumption._asdict() | {"path": format_key_path(assumption.path)}
                 for assumption in self.assumptions
             ],
+            **({"measured": self.measured} if self.measured else {}),
         }
 
 

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
 from netsim.importers.stack.assumption_summary import summarize_assumptions
 from netsim.importers.stack.call_graph import CONFIDENCE_EXPLICIT, StackCall, infer_calls
@@ -16,7 +17,11 @@ from netsim.importers.stack.finding_log import FindingLog
 from netsim.importers.stack.interpolation import parse_env_file
 from netsim.importers.stack.lint import collect_findings
 from netsim.importers.stack.loader import Stack, parse_stack
-from netsim.importers.stack.normalize import get_list_items, get_mapping_entries, make_node
+from netsim.importers.stack.normalize import (
+    get_list_items,
+    get_mapping_entries,
+    make_entry,
+)
 from netsim.importers.stack.proxies import list_proxies
 from netsim.importers.stack.proxy_calls import apply_proxy_settings, iter_configured_upstreams
 from netsim.importers.stack.reimport import hash_call, read_checksums, read_known_calls
@@ -37,7 +42,7 @@ from netsim.scenario.problems import (
 )
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.substituted import SubstitutedValues
-from netsim.scenario.text_files import read_text
+from netsim.scenario.text_files import raise_scenario_error, read_text
 from netsim.scenario.upstreams import ConfiguredUpstream
 from netsim.scenario.validation.file_kind import read_scenario_or_stack_file
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode
@@ -81,19 +86,14 @@ class IncludedStackMetadata:
 
         `tree` is the scenario's YAML after `--set` options were applied, which can confirm guesses.
         """
-        summary = (
-            tuple(summarize_assumptions(tree, assumptions, self.files, self.source))
-            if self.files
-            else ()
-        )
-        findings = tuple(each for each in self.findings if not self._is_stated(tree, each))
+        findings = [each for each in self.findings if not self._is_stated(tree, each)]
         if not any(assumption.path[:1] == ("nodes",) for assumption in assumptions):
             # The user has described the nodes, so their labels are known.
-            findings = tuple(
-                finding for finding in findings if finding.code != "missing-node-label"
-            )
+            findings = [each for each in findings if each.code != "missing-node-label"]
+        if self.files:
+            findings += summarize_assumptions(tree, assumptions, self.files, self.source)
         guesses = tuple(each for each in self.guesses if not _is_overridden(tree, each))
-        return replace(self, findings=findings + summary, guesses=guesses)
+        return replace(self, findings=tuple(findings), guesses=guesses)
 
     def _is_stated(self, tree: YamlNode, finding: Finding) -> bool:
         """Return whether the scenario or an option has the value that a stack file lacks."""
@@ -136,7 +136,7 @@ def merge_stack_into_scenario(
     networks = translator.translate_networks()
     guesses: tuple[Guess, ...] = ()
     for name, service in stack.services.items():
-        found = iter_container_guesses(stack, service, translator.names[name])
+        found = iter_container_guesses(service, translator.names[name])
         guesses += tuple(each for each in found if not tree.find(each.paths[0]))
     own_services = set(get_mapping_entries(tree.get_child("services")))
     is_generated = os.path.abspath(source) in map(os.path.abspath, stack.files)
@@ -158,11 +158,11 @@ def merge_stack_into_scenario(
             and not entry.value.get_child("replicas")
         ):
             detail = message("scenario.removed_service", name=name)
-            findings.add(FINDING_STALE_SCENARIO, (entry.value.file, entry.line), detail)
+            findings.add(FINDING_STALE_SCENARIO, entry.location, detail)
         elif close:
             detail = message("stack.not_in_stack", service=name)
             fix = message("stack_fix.did_you_mean", name=close)
-            findings.add("service-not-in-stack", (entry.value.file, entry.line), detail, fix)
+            findings.add("service-not-in-stack", entry.location, detail, fix)
     all_rules = [*stack.ignore_rules, *read_ignore_rules(tree)[0]]
     calls = infer_calls(stack)
     summary = tuple(collect_findings(replace(stack, ignore_rules=all_rules), calls, findings))
@@ -235,25 +235,18 @@ def _read_stacks(
     """Read the files of one or more Docker stacks, and combine them into one `Stack`.
 
     `files_by_stack` maps each stack's name to its files. A single unnamed stack has the key "".
+    The process environment overrides the variables in `env_files`.
     """
     texts = {
         name: [(p, read_scenario_or_stack_file(p, scope)) for p in paths]
         for name, paths in files_by_stack.items()
     }
-    variables = read_environment_variables(env_files, scope)
+    variables: dict[str, str] = {}
+    for path in env_files:
+        variables |= parse_env_file(read_text(path, scope))
+    variables |= os.environ
     stacks = {name: parse_stack(each, variables) for name, each in texts.items()}
     return stacks[""] if "" in stacks else combine_stacks(stacks)
-
-
-def read_environment_variables(files: list[str], scope: FileScope) -> dict[str, str]:
-    """Return the variables of the given env files, merged with the process environment.
-
-    If a variable is set in both places, the process environment wins.
-    """
-    values: dict[str, str] = {}
-    for path in files:
-        values |= parse_env_file(read_text(path, scope))
-    return values | dict(os.environ)
 
 
 def read_stack_with_env_files(files: list[str], env_files: list[str]) -> Stack:
@@ -264,14 +257,11 @@ def read_stack_with_env_files(files: list[str], env_files: list[str]) -> Stack:
     Raises:
         ScenarioError: A file cannot be read, or only some of the files have a stack name.
     """
-    files_by_stack: dict[str, list[str]] = {}
-    for file in files:
-        name, path = split_stack_name(file)
-        files_by_stack.setdefault(name, []).append(path)
+    files_by_stack = group_by_key(map(split_stack_name, files))
     if "" in files_by_stack and len(files_by_stack) > 1:
         file = files_by_stack[""][0]
         text = f"other files have a stack name, so this one needs one too, as in NAME={file}"
-        raise ScenarioError([Problem(file, 0, 0, "MISSING", "", text)])
+        raise_scenario_error(file, "MISSING", text)
     return _read_stacks(files_by_stack, env_files, COMMAND_LINE)
 
 
@@ -302,8 +292,7 @@ def _merge_replica_sets(
     for name, settings in sets.items():
         if all(owners.get(member, name) == name for member in settings["members"]):
             first = services[settings["members"][0]]
-            place = YamlNode(first.value.file, first.line, first.col, None)
-            entries[name] = place.to_entry(make_node(place, settings).value)
+            entries[name] = make_entry(YamlNode(*first.location, first.col, None), settings)
     if entries:
         _merge_section(tree, "replica_sets", entries, findings)
 
@@ -352,5 +341,5 @@ def _merge_settings(
                 file=os.path.basename(first.value.file),
                 line=first.value.line,
             )
-            findings.add("overridden-value", (entry.value.file, entry.line), detail)
+            findings.add("overridden-value", entry.location, detail)
     return entries

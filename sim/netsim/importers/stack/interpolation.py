@@ -11,9 +11,8 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Mapping
-from dataclasses import dataclass, field, replace
-from functools import cache
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
 from typing import Any
 
 from netsim.core.data_files import load_data_table
@@ -31,8 +30,8 @@ _VARIABLE_EXPRESSION_PATTERN = r"[_a-zA-Z][_a-zA-Z0-9]*(?::?[-?][^}]*)?"
 _VARIABLE_REFERENCE_PATTERN = re.compile(
     rf"\$(?:(\$)|({_VARIABLE_EXPRESSION_PATTERN})|\{{({_VARIABLE_EXPRESSION_PATTERN})\}}|())"
 )
-_TRUE_WORDS = ("y", "yes", "true", "on")
-_FALSE_WORDS = ("n", "no", "false", "off")
+_BOOLEAN_BY_WORD = dict.fromkeys(("y", "yes", "true", "on"), True)
+_BOOLEAN_BY_WORD |= dict.fromkeys(("n", "no", "false", "off"), False)
 _KEYS_WITHOUT_SECRETS = frozenset(
     ("image", "deploy", "ports", "volumes", "networks", "env_file", "file", "name", "external")
 )
@@ -40,7 +39,6 @@ _KEYS_WITHOUT_SECRETS = frozenset(
 UNSET_PREFIX = "unset-"
 
 
-@cache
 def load_compose_schema() -> Any:
     """Load `data/compose.yaml`, which describes the keys and types that stack files allow."""
     return load_data_table("compose.yaml")
@@ -53,10 +51,9 @@ class VariableInterpolator:
     Attributes:
         values: The value of each variable.
         findings: Receives the errors.
-        unset_variables: The first use of each variable that has neither a value nor a default.
+        missing_variables: The variables that have neither a value nor a default, each with whether
+            it is required: marked with `?` or `:?`, or needed by a constraint or mount.
         unset_variable_paths: The paths of all uses of these variables.
-        missing_required_variables: The variables without a value that are marked with `?` or `:?`,
-            or that a constraint or mount needs.
         substituted: The values that were used.
         incomplete_lines: The file and line of each value that lacks a variable.
         defaulted_variables: The first use of each unset variable whose default is a `deploy` value.
@@ -64,9 +61,8 @@ class VariableInterpolator:
 
     values: Mapping[str, str] = field(default_factory=dict, repr=False)
     findings: FindingLog = field(default_factory=FindingLog)
-    unset_variables: dict[str, YamlNode] = field(default_factory=dict)
+    missing_variables: dict[str, bool] = field(default_factory=dict)
     unset_variable_paths: dict[str, list[PathTuple]] = field(default_factory=dict)
-    missing_required_variables: list[str] = field(default_factory=list)
     substituted: SubstitutedValues = field(default_factory=SubstitutedValues)
     incomplete_lines: set[tuple[str, int]] = field(default_factory=set)
     defaulted_variables: dict[str, YamlNode] = field(default_factory=dict)
@@ -84,16 +80,12 @@ class VariableInterpolator:
             }
             return node.with_value(below)
         if isinstance(node.value, list):
-            return replace(
-                node,
-                value=[self.interpolate(child, (*path, k)) for k, child in enumerate(node.value)],
-            )
+            items = [self.interpolate(child, (*path, k)) for k, child in enumerate(node.value)]
+            return node.with_value(items)
         if not isinstance(node.value, str) or "$" not in node.value:
             return node
         text = self._interpolate_text(node, path)
-        return (
-            node if text == node.value else replace(node, value=self._cast_value(text, node, path))
-        )
+        return node if text == node.value else node.with_value(self._cast_value(text, node, path))
 
     def _interpolate_text(self, node: YamlNode, path: PathTuple) -> str:
         """Substitute the `${VARIABLE}` references in one string.
@@ -126,7 +118,9 @@ class VariableInterpolator:
             self._record_value(variable, filled, node, path)
             if missing or is_unset:
                 empty.append(variable)
-                self._note_missing_variable(variable, node, is_required=bool(missing))
+                self.missing_variables[variable] = bool(
+                    missing or self.missing_variables.get(variable)
+                )
             fix = message("stack_fix.export", from_dotenv=False, variables=[variable])
             error = (f"{format_key_path_like_docker(path)}: {missing}", fix) if missing else None
             return filled
@@ -136,7 +130,7 @@ class VariableInterpolator:
             self.findings.add_docker_rejection(node, *error)
         if not empty:
             return text
-        self.incomplete_lines.add((node.file, node.line))
+        self.incomplete_lines.add(node.location)
         first_empty = empty[0]
         completed = _insert_placeholder(text, path, first_empty)
         if not completed:
@@ -145,23 +139,17 @@ class VariableInterpolator:
             detail = message("stack.incomplete_value", value=text, variable=first_empty)
             fix = message("stack_fix.export", from_dotenv=False, variables=[first_empty])
             self.findings.add_docker_rejection(node, detail, fix)
-        self._note_missing_variable(first_empty, node, is_required=True)
+        self.missing_variables[first_empty] = True
         return completed
-
-    def _note_missing_variable(self, variable: str, node: YamlNode, *, is_required: bool) -> None:
-        if not is_required:
-            self.unset_variables.setdefault(variable, node)
-        elif variable not in self.missing_required_variables:
-            self.missing_required_variables.append(variable)
 
     def _note_unnamed_variable(self, node: YamlNode) -> None:
         detail = message("stack.unescaped_dollar")
         self.findings.add(FINDING_NOT_CHECKED, node, detail, message("stack_fix.escape_or_export"))
-        self.incomplete_lines.add((node.file, node.line))
+        self.incomplete_lines.add(node.location)
 
     def _record_value(self, variable: str, value: str, node: YamlNode, path: PathTuple) -> None:
         if variable in self.values:
-            self.substituted.setdefault((node.file, node.line), {})[variable] = value
+            self.substituted.setdefault(node.location, {})[variable] = value
         elif value and path[2:3] == ("deploy",) and "labels" not in path:
             self.defaulted_variables.setdefault(variable, node)
 
@@ -183,7 +171,7 @@ class VariableInterpolator:
         return self.values.get(expression, ""), ""
 
     def _cast_value(self, text: str, node: YamlNode, path: PathTuple) -> Scalar:
-        kind = _get_compose_type_at_key_path(tuple(str(part) for part in path))
+        kind = _get_cast_type(path)
         if kind is None:
             return text
         value = _cast_text(text, kind)
@@ -237,38 +225,32 @@ def read_dotenv(folder: str) -> dict[str, str]:
 
 
 def parse_env_file(text: str) -> dict[str, str]:
-    """Parse `NAME=VALUE` lines. A leading `export`, quotes and comments are removed."""
-    variables = dict[str, str]()
-    for line in text.splitlines():
+    """Return the values of `iter_assignments` by name."""
+    return {name: value for _, name, value in iter_assignments(text)}
+
+
+def iter_assignments(text: str) -> Iterator[tuple[int, str, str]]:
+    """Yield the line, name and value of each `NAME=VALUE`, without `export`, quotes or comment."""
+    for number, line in enumerate(text.splitlines(), 1):
         name, equals, value = line.strip().removeprefix("export ").partition("=")
         if equals and not name.startswith("#"):
             quoted = re.fullmatch(r"""(["'])(.*?)\1(?:\s+#.*)?""", value)
-            variables[name.strip()] = quoted[2] if quoted else value.partition(" #")[0].strip()
-    return variables
+            yield number, name.strip(), quoted[2] if quoted else value.partition(" #")[0].strip()
 
 
-@cache
-def _get_compose_type_at_key_path(path: tuple[str, ...]) -> str | None:
-    """Return the type, such as "integer", that Docker expects at a key path of a stack file.
-
-    Docker converts the value to this type after it substitutes variables. Returns None if the value
-    stays a string.
-    """
+def _get_cast_type(path: PathTuple) -> str | None:
+    """Return the type, such as "integer", to which Docker converts a substituted value, if any."""
     for kind, patterns in load_compose_schema()["after_variables"].items():
-        for pattern in patterns:
-            parts = pattern.split(".")
-            if len(parts) == len(path) and all(
-                a in ("*", b) for a, b in zip(parts, path, strict=True)
-            ):
+        for parts in (pattern.split(".") for pattern in patterns):
+            pairs = zip(parts, path, strict=False)
+            if len(parts) == len(path) and all(wanted in ("*", key) for wanted, key in pairs):
                 return str(kind)
     return None
 
 
 def _cast_text(text: str, kind: str) -> Scalar:
     if kind == "boolean":
-        if text.lower() in _TRUE_WORDS:
-            return True
-        return False if text.lower() in _FALSE_WORDS else None
+        return _BOOLEAN_BY_WORD.get(text.lower())
     try:
         return int(text) if kind == "integer" else float(text)
     except ValueError:

@@ -85,7 +85,6 @@ from netsim.scenario.findings import (
 )
 from netsim.scenario.ignore_rules import IgnoreRule, drop_ignored_findings
 from netsim.scenario.programs import DATA_STORE_ROLES, MONITORING_ROLES
-from netsim.scenario.yaml_tree import YamlNode
 
 _FINDINGS_SOLVED_BY_REPLICATION = (
     "single-replica",
@@ -244,7 +243,7 @@ def _rank_for_users(finding: Finding, auxiliary: Collection[str]) -> Finding:
     """Lower the harm of a finding about monitoring and tools alone, which no user notices."""
     is_auxiliary = finding.subjects and set(finding.subjects) <= set(auxiliary)
     if is_auxiliary and finding.is_risk and finding.code != "exposed-port":
-        return finding.model_copy(update={"harm": HarmLevel.LOST_RESERVE})
+        return finding.with_harm(HarmLevel.LOST_RESERVE)
     return finding
 
 
@@ -283,41 +282,30 @@ def _find_builds_without_image(stack: Stack) -> Iterator[Finding]:
 
 def _find_unmet_constraints(stack: Stack) -> Iterator[Finding]:
     """Find constraints that no node can meet, and node labels that must be added."""
-    labels: dict[tuple[str, str], list[tuple[StackService, YamlNode]]] = {}
-    for name, service in stack.services.items():
-        expected: dict[str, str] = {}
-        for key, operator, value, node in parse_constraints(service):
-            if operator != "==":
-                continue
-            other = expected.setdefault(key, value)
-            if other.casefold() != value.casefold():
-                detail = message(
-                    "stack.conflicting_constraints",
-                    service=name,
-                    key=key,
-                    first=other,
-                    second=value,
-                )
-                yield make_finding(
-                    "impossible-constraint",
-                    node,
-                    detail,
-                    message("stack_fix.remove_constraint"),
-                )
-            elif key == "node.platform.arch" and value == "amd64":
-                detail = message("stack.amd64_constraint", service=name)
-                yield make_finding(
-                    "impossible-constraint", node, detail, message("stack_fix.use_x86_64")
-                )
-            elif key.startswith(("node.labels.", "engine.labels.")):
-                labels.setdefault((key, value), []).append((service, node))
-    for (key, value), services in labels.items():
-        names = [service.name for service, _ in services]
+    labels = []
+    expected: dict[tuple[str, str], str] = {}
+    rules = (rule for each in stack.services.values() for rule in parse_constraints(each))
+    for key, _, value, node, service in (rule for rule in rules if rule.operator == "=="):
+        name = service.name
+        first = expected.setdefault((name, key), value)
+        if first.casefold() != value.casefold():
+            detail = message(
+                "stack.conflicting_constraints", service=name, key=key, first=first, second=value
+            )
+            fix = message("stack_fix.remove_constraint")
+            yield make_finding("impossible-constraint", node, detail, fix)
+        elif key == "node.platform.arch" and value == "amd64":
+            detail = message("stack.amd64_constraint", service=name)
+            fix = message("stack_fix.use_x86_64")
+            yield make_finding("impossible-constraint", node, detail, fix)
+        elif key.startswith(("node.labels.", "engine.labels.")):
+            labels.append(((key, value), (name, node)))
+    for (key, value), users in group_by_key(labels).items():
+        names, nodes = zip(*users, strict=True)
         detail = message("stack.needs_label", services=names, key=key, value=value)
         fix = message("stack_fix.add_label", label=key.partition("labels.")[2], value=value)
-        yield make_finding(
-            "missing-node-label", services[0][1], detail, fix if key.startswith("node.") else None
-        )
+        is_node_label = key.startswith("node.")
+        yield make_finding("missing-node-label", nodes[0], detail, fix if is_node_label else None)
 
 
 def _find_unreachable_callees(stack: Stack, calls: Sequence[StackCall]) -> Iterator[Finding]:
@@ -343,7 +331,7 @@ def _may_be_for_browsers(stack: Stack, call: StackCall) -> bool:
     )
     if is_backend or call.source in list_proxies(stack):
         return False
-    for path, text in read_config_files(stack, stack.services[call.source]):
+    for path, text in read_config_files(stack.services[call.source]):
         line = "".join(text.splitlines()[call.line - 1 : call.line])
         if path == call.file and re.search(r"https?://", line):
             return True
@@ -370,9 +358,7 @@ def _find_exposed_ports(stack: Stack) -> Iterator[Finding]:
             fix = message("stack_fix.unpublish_port")
             finding = make_finding("exposed-port", ports[0].node, detail, fix)
             is_tool = role in _OPERATOR_ROLES
-            yield (
-                finding.model_copy(update={"harm": HarmLevel.LOST_RESERVE}) if is_tool else finding
-            )
+            yield (finding.with_harm(HarmLevel.LOST_RESERVE) if is_tool else finding)
 
 
 def _find_swarm_api_clients_on_workers(stack: Stack) -> Iterator[Finding]:
@@ -388,23 +374,19 @@ def _find_swarm_api_clients_on_workers(stack: Stack) -> Iterator[Finding]:
             socket is None
             or not manages
             or "agent" in service.image
-            or has_only_docker_provider(stack, service)
+            or has_only_docker_provider(service)
         ):
             continue
         if not is_kept_on_managers(service) and not find_pinning_constraint(service):
             detail = message("stack.socket_on_worker", service=name)
-            yield make_finding(
-                "swarm-api-on-worker",
-                socket.node,
-                detail,
-                message("stack_fix.manager_constraint"),
-            )
+            fix = message("stack_fix.manager_constraint")
+            yield make_finding("swarm-api-on-worker", socket.node, detail, fix)
 
 
 def _find_external_resources(stack: Stack) -> Iterator[Finding]:
     """Find the external networks, configs and secrets that must exist before deployment."""
     places = {
-        (section[:-1], part.get_external_name(section, name)): (entry.value.file, entry.line)
+        (section[:-1], part.get_external_name(section, name)): entry.location
         for section in ("networks", "configs", "secrets")
         for part in stack.parts.values() or [stack]
         for name, entry in part.resources_by_section[section].items()

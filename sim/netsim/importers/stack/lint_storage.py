@@ -102,17 +102,14 @@ def _describe_movable_data(stack: Stack, service: StackService, mount: VolumeMou
     finding = make_finding("local-volume", mount.node, detail, for_certificates)
     # Certificates are issued again, and a cache fills again.
     if is_tls or identify_service(service).is_stateful:
-        return finding.model_copy(update={"harm": HarmLevel.BRIEF_OUTAGE})
+        return finding.with_harm(HarmLevel.BRIEF_OUTAGE)
     return finding
 
 
 def _suggest_fix_for_certificates(stack: Stack, service: StackService) -> Message | None:
-    has_certificates = classify_storage(stack, service) == "certificates"
-    return (
-        message("stack_fix.share_certificates", services=[service.name])
-        if has_certificates
-        else None
-    )
+    if classify_storage(stack, service) != "certificates":
+        return None
+    return message("stack_fix.share_certificates", services=[service.name])
 
 
 def find_databases_without_volumes(stack: Stack) -> Iterator[Finding]:
@@ -264,7 +261,7 @@ def find_replicas_with_conflicting_data(stack: Stack) -> Iterator[Finding]:
         finding = make_finding("unreplicated-data", node, detail, fix)
         if not identify_service(service).has_data:
             # Nothing is lost, but requests get other answers.
-            finding = finding.model_copy(update={"harm": HarmLevel.LASTING_OUTAGE})
+            finding = finding.with_harm(HarmLevel.LASTING_OUTAGE)
         yield finding
 
 
@@ -274,7 +271,7 @@ def _has_clustered_replicas(stack: Stack, service: StackService) -> bool:
     The evidence is a setting that names a primary, or the service's own name in its command or in a
     list of members. A variable that another program gets too is an address for clients.
     """
-    if "primary" in read_service_options(stack, service).values:
+    if "primary" in read_service_options(service).values:
         return True
     shared = {
         (key, str(node.value))

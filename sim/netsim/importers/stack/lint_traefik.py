@@ -25,7 +25,7 @@ from netsim.scenario.findings import (
 def find_unseen_traefik_labels(stack: Stack) -> Iterator[Finding]:
     """Find labels and tasks that the provider with which Traefik watches Docker does not show."""
     for name, service in stack.services.items():
-        if has_only_docker_provider(stack, service):
+        if has_only_docker_provider(service):
             yield _describe_docker_provider(stack, service)
         labels = service.get_mapping_at_path("labels")
         seen = get_routing_labels(stack, service)
@@ -33,10 +33,9 @@ def find_unseen_traefik_labels(stack: Stack) -> Iterator[Finding]:
         if unseen:
             detail = message("stack.ignored_labels", service=name)
             fix = message("stack_fix.copy_labels")
-            finding = make_finding("ignored-setting", unseen[0], detail, fix)
-            if _has_router(labels) and not _has_router(seen):
-                finding = make_finding("traefik-labels", unseen[0], detail, fix)
-            yield finding
+            is_unrouted = _has_router(labels) and not _has_router(seen)
+            code = "traefik-labels" if is_unrouted else "ignored-setting"
+            yield make_finding(code, unseen[0], detail, fix)
 
 
 def _describe_docker_provider(stack: Stack, traefik: StackService) -> Finding:
@@ -52,7 +51,7 @@ def _describe_docker_provider(stack: Stack, traefik: StackService) -> Finding:
         return make_finding("traefik-local-tasks", traefik.location, detail)
     detail = message("stack.traefik_unread_labels", service=traefik.name, routed=routed)
     finding = make_finding("traefik-local-tasks", traefik.location, detail)
-    return finding.model_copy(update={"harm": HarmLevel.CANNOT_SERVE})
+    return finding.with_harm(HarmLevel.CANNOT_SERVE)
 
 
 def _has_router(labels: Collection[str]) -> bool:

@@ -10,7 +10,6 @@ import re
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from netsim.importers.command_line import ProgramOptions
 from netsim.importers.proxies.config import Directive
 from netsim.importers.repository.files import Location
 from netsim.importers.stack.loader import Stack
@@ -63,7 +62,7 @@ def list_listeners(stack: Stack, service: StackService) -> list[Listener]:
     has_wrapper = any(parent.name == "wrapper" for parent in process.parents)
     if has_wrapper or process.computed_at or not process.is_alone:
         return []
-    if _has_unset_variables(stack, service, "command", "entrypoint"):
+    if _has_unset_variables(stack, service):
         return []
     if proxy := list_proxies(stack).get(service.name):
         return _list_proxy_listeners(stack, service, proxy.addresses)
@@ -75,18 +74,11 @@ def list_listeners(stack: Stack, service: StackService) -> list[Listener]:
     return []
 
 
-def _has_unset_variables(stack: Stack, service: StackService, *keys: str) -> bool:
-    """Return whether one of a service's keys uses a variable that is set only when deploying."""
-    starts = [("services", service.name, key) for key in keys]
-    unset = stack.variables.unset_variable_paths.values()
-    return any(path[:3] in starts for paths in unset for path in paths)
-
-
 def _has_missing_env_file(stack: Stack, service: StackService) -> bool:
     node = service.get_yaml_node_at_path("env_file")
     if node is None:
         return False
-    places = {(leaf.file, leaf.line) for _, leaf in node.iter_leaves()}
+    places = {leaf.location for _, leaf in node.iter_leaves()}
     return any((each.file, each.line) in places for each in stack.findings)
 
 
@@ -123,7 +115,7 @@ def _read_server_listener(
         if name in rules
     }
     reader = program._replace(facts={**program.facts, "options": settings})
-    options = read_options_as_program(stack, service, reader)
+    options = read_options_as_program(service, reader)
     values = dict(options.values)
     for name, setting in settings.items():
         if _is_ambiguous(service, program, setting, is_read=name in options.locations):
@@ -141,18 +133,14 @@ def _read_server_listener(
     is_unread_default = "host" not in values and not service.built_image
     variables = rules["host"].get("variables", ()) if is_unread_default else ()
     flags = rules["host"].get("flags") or rules["address"].get("flags", [""])
+    places = map(options.locations.get, ("address", "host", "port"))
     return Listener(
         host,
         int(port) if port.isdecimal() else None,
-        _locate_address(service, options),
+        next(filter(None, places), service.process.location),
         next((flag for flag in flags if flag.startswith("--")), ""),
         next(iter(variables), ""),
     )
-
-
-def _locate_address(service: StackService, options: ProgramOptions) -> Location:
-    found = (options.locations.get(name) for name in ("address", "host", "port"))
-    return next(filter(None, found), service.process.location)
 
 
 def _is_ambiguous(
@@ -196,3 +184,10 @@ def _is_workdir_known(service: StackService) -> bool:
     sources = (layer.locate(workdir) for layer in files.layers)
     has_folder = any(source and files.repository.is_folder(source) for source in sources)
     return has_folder and all(layer.source for layer in files.layers)
+
+
+def _has_unset_variables(stack: Stack, service: StackService) -> bool:
+    """Return whether a service's command uses a variable that is set only when deploying."""
+    starts = [("services", service.name, key) for key in ("command", "entrypoint")]
+    unset = stack.variables.unset_variable_paths.values()
+    return any(path[:3] in starts for paths in unset for path in paths)

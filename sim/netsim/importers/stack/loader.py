@@ -9,13 +9,13 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
 from netsim.core.messages import message
 from netsim.importers.repository.files import Repository
-from netsim.importers.stack.compose_schema import find_schema_violations
+from netsim.importers.stack.compose_schema import check_schema
 from netsim.importers.stack.containers import inspect_services
 from netsim.importers.stack.finding_log import FINDING_IGNORED_SETTING, FindingLog
 from netsim.importers.stack.interpolation import VariableInterpolator, load_compose_schema
@@ -25,12 +25,12 @@ from netsim.importers.stack.normalize import (
     get_list_items,
     get_mapping_entries,
 )
-from netsim.importers.stack.scalars import DOCKER_YAML_DIALECT, format_scalar
+from netsim.importers.stack.scalars import DOCKER_YAML_DIALECT
 from netsim.importers.stack.service import StackService
 from netsim.scenario.findings import Finding
 from netsim.scenario.ignore_rules import IgnoreRule, read_ignore_rules
-from netsim.scenario.problems import PathTuple, Problem, ScenarioError
-from netsim.scenario.text_files import decode_text
+from netsim.scenario.problems import PathTuple, Problem
+from netsim.scenario.text_files import decode_text, raise_scenario_error
 from netsim.scenario.validation.file_kind import reject_non_scenario_file
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode, YamlValue, parse_yaml
 
@@ -47,7 +47,6 @@ class Stack:
         services: The services by name.
         resources_by_section: The top-level networks, volumes, configs and secrets by name.
         findings: What Docker rejects or ignores in the files.
-        version: The `version` of the first file, as written.
         ignore_rules: The `x-netsim` rules of all files.
         unread_settings: The other top-level keys, and the `profiles` of skipped services.
         misspelled_keys: The paths, without list indexes, of keys that Docker rejects as unknown
@@ -62,7 +61,6 @@ class Stack:
     services: dict[str, StackService]
     resources_by_section: dict[str, dict[str, YamlEntry]]
     findings: tuple[Finding, ...]
-    version: str = ""
     ignore_rules: Sequence[IgnoreRule] = ()
     unread_settings: Sequence[tuple[str, YamlNode]] = ()
     misspelled_keys: Sequence[PathTuple] = ()
@@ -141,13 +139,11 @@ def parse_stack(
         section: {} for section in TOP_LEVEL_RESOURCE_SECTIONS
     }
     version = None
-    version_text = ""
     ignore_rules: list[IgnoreRule] = []
     unread: list[tuple[str, YamlNode]] = []
     misspelled: list[PathTuple] = []
     for file, text in texts:
         tree = _parse_yaml(file, text, findings)
-        version_text = version_text or format_scalar(tree.get_value("version"))
         declared = _get_compose_version(tree)
         if version not in (None, declared):
             findings.add_docker_rejection(
@@ -156,7 +152,7 @@ def parse_stack(
         version = version or declared
         _log_forbidden_keys(tree, findings)
         tree = interpolator.interpolate(tree)
-        misspelled += _log_schema_violations(tree, version, findings)
+        misspelled += check_schema(tree, version, findings)
         _log_ignored_keys(tree, findings)
         rules, invalid_rules = read_ignore_rules(tree)
         ignore_rules += rules
@@ -186,8 +182,7 @@ def parse_stack(
         tuple(file for file, _ in texts),
         inspect_services(repository, by_name, sections["configs"], interpolator.values),
         sections,
-        tuple(findings),
-        version_text,
+        tuple(dict.fromkeys(findings)),
         ignore_rules,
         unread,
         misspelled,
@@ -227,18 +222,8 @@ def _parse_yaml(file: str, text: str, findings: FindingLog) -> YamlNode:
         detail = message("stack.invalid_yaml", problem=problem.message)
         findings.add_docker_rejection((problem.file, problem.line), detail)
     if not isinstance(tree.value, dict):
-        raise ScenarioError(
-            [
-                Problem(
-                    file,
-                    1,
-                    1,
-                    "WRONG_TYPE",
-                    "",
-                    'this is not a stack file: it needs a top-level "services" mapping',
-                )
-            ]
-        )
+        reason = 'this is not a stack file: it needs a top-level "services" mapping'
+        raise_scenario_error(file, "WRONG_TYPE", reason, (1, 1))
     return tree
 
 
@@ -249,51 +234,24 @@ def _get_compose_version(tree: YamlNode) -> str:
     return load_compose_schema()["versions"][-1] if is_latest else str(version)
 
 
-def _log_forbidden_keys(tree: YamlNode, findings: FindingLog) -> None:
+def _iter_service_keys(tree: YamlNode, kind: str) -> Iterator[tuple[str, str, YamlEntry]]:
+    """Yield the service, key and entry for each use of a "forbidden" or an "ignored" key."""
     for name, service in get_mapping_entries(tree.get_child("services")).items():
-        for key in load_compose_schema()["forbidden"]:
-            entry = get_mapping_entries(service.value).get(key)
-            if entry is not None:
-                text = f"services.{name}.{key}: Configuration contains forbidden properties"
-                findings.add_docker_rejection(
-                    (entry.value.file, entry.line),
-                    text,
-                    message("stack_fix.forbidden_key", key=key),
-                )
+        entries = get_mapping_entries(service.value)
+        yield from ((name, x, entries[x]) for x in load_compose_schema()[kind] if x in entries)
 
 
-def _log_schema_violations(tree: YamlNode, version: str, findings: FindingLog) -> list[PathTuple]:
-    """Log what Docker's schema rejects, and return the paths of the misspelled keys."""
-    if version not in load_compose_schema()["versions"]:
-        node = tree.get_child("version")
-        newest = load_compose_schema()["versions"][-1]
-        if isinstance(node and node.value, str):
-            findings.add_docker_rejection(
-                node or tree,
-                f"unsupported Compose file version: {version}",
-                message("stack_fix.use_version", version=newest),
-            )
-        version = newest
-    forbidden = {
-        f"Additional property {key} is not allowed" for key in load_compose_schema()["forbidden"]
-    }
-    misspelled: list[PathTuple] = []
-    for violation in find_schema_violations(tree, version):
-        if len(violation.path) == 2 and violation.text in forbidden:
-            continue  # `_log_forbidden_keys` has reported it, with a better fix.
-        findings.add_docker_rejection(violation.location, violation.docker_error, violation.fix)
-        if violation.misspelled_key:
-            keys = (key for key in violation.path if isinstance(key, str))
-            misspelled.append((*keys, violation.misspelled_key))
-    return misspelled
+def _log_forbidden_keys(tree: YamlNode, findings: FindingLog) -> None:
+    for name, key, entry in _iter_service_keys(tree, "forbidden"):
+        text = f"services.{name}.{key}: Configuration contains forbidden properties"
+        fix = message("stack_fix.forbidden_key", key=key)
+        findings.add_docker_rejection(entry.location, text, fix)
 
 
 def _log_ignored_keys(tree: YamlNode, findings: FindingLog) -> None:
     """Log the settings that `docker stack` accepts but ignores."""
-    for name, service in get_mapping_entries(tree.get_child("services")).items():
-        for key in load_compose_schema()["ignored"]:
-            entry = get_mapping_entries(service.value).get(key)
-            if entry is not None and entry.value.value not in (None, False):
-                detail = message("stack.ignored_key", key=key, service=name)
-                fix = message("stack_fix.ignored_key", key=key)
-                findings.add(FINDING_IGNORED_SETTING, (entry.value.file, entry.line), detail, fix)
+    for name, key, entry in _iter_service_keys(tree, "ignored"):
+        if entry.value.value not in (None, False):
+            detail = message("stack.ignored_key", key=key, service=name)
+            fix = message("stack_fix.ignored_key", key=key)
+            findings.add(FINDING_IGNORED_SETTING, entry.location, detail, fix)

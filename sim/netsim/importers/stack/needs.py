@@ -7,16 +7,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
-from functools import cache
+from functools import cache, partial
 from typing import Any, NamedTuple
 
 from netsim.core.data_files import load_data_table
 from netsim.importers.repository.files import Location
 from netsim.importers.repository.processes import Process, list_steps, load_process_rules
 from netsim.importers.repository.retries import OnFailure
-from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
-from netsim.importers.stack.call_graph import CONFIDENCE_ASSUMED, StackCall, infer_calls
+from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting, list_hosts_in_command
+from netsim.importers.stack.call_graph import CONFIDENCE_ASSUMED, infer_calls
 from netsim.importers.stack.conventions import is_one_shot
 from netsim.importers.stack.host_names import HostResolver
 from netsim.importers.stack.loader import Stack
@@ -27,7 +26,6 @@ from netsim.importers.stack.service import StackService
 _Rule = Mapping[str, Any]
 #: With these options, a client does not connect to the host that it names.
 _OTHER_ADDRESS_PATTERN = re.compile(r"--(?:resolve|connect-to|unix-socket)\b")
-_HOST_HEADER_PATTERN = re.compile(r"(?i)\bhost: ?\S+")
 _HOST_PATTERN = re.compile(
     r"/dev/tcp/([\w.-]+)/|(?:^| )-h([a-z][\w.-]*)|(?:^| )([\w.-]+) \d{2,5}\b"
 )
@@ -50,16 +48,13 @@ class StartNeeds(NamedTuple):
     location: Location
 
 
-@dataclass(slots=True)
 class NeedFinder:
     """Finds the needs of the services of one stack."""
 
-    stack: Stack
-    _resolver: HostResolver = field(init=False)
-    _calls: list[StackCall] | None = None
-
-    def __post_init__(self) -> None:
-        self._resolver = HostResolver(self.stack)
+    def __init__(self, stack: Stack) -> None:
+        self.stack = stack
+        self._resolver = HostResolver(stack)
+        self._list_calls = cache(partial(infer_calls, stack))
 
     def find_start_needs(self, service: StackService) -> StartNeeds | None:
         """Return what a service's entrypoint and command need, or None if they show nothing."""
@@ -83,7 +78,7 @@ class NeedFinder:
         kind, *words = service.health_test
         start = service.first_process._replace(
             arguments=words if kind == "CMD" else ["sh", "-c", " ".join(words or [kind])],
-            location=(check.file, check.line),
+            location=check.location,
         )
         return tuple(dict.fromkeys(each.service for each in self._iter_needs(service, start)))
 
@@ -100,26 +95,21 @@ class NeedFinder:
         text = " ".join(step.arguments[1:]).partition(" -- ")[0]
         if _OTHER_ADDRESS_PATTERN.search(text):
             return ()
-        text = _HOST_HEADER_PATTERN.sub("", text)
-        hosts = [host for host, _ in find_hosts_and_ports_in_setting(text)]
+        hosts = list_hosts_in_command(text)
         hosts += [host for groups in _HOST_PATTERN.findall(text) for host in groups if host]
         if not hosts:
             listed = " ".join(step.environment.get(x, "") for x in rule.get("variables", ()))
             hosts = [host for host, _ in find_hosts_and_ports_in_setting(listed, "HOSTS")]
-        own = service.get_text_at_path("hostname").lower()  # It is in the container's /etc/hosts.
-        owners = (self._resolver.list_services(service.name, x) for x in hosts if x.lower() != own)
-        named = [each[0] for each in owners if len(each) == 1]
+        named = list(self._resolver.map_contacted_services(service.name, hosts))
         return named if hosts else self._find_store(service, rule.get("stores", ()))
 
     def _find_store(self, service: StackService, kinds: Sequence[str]) -> Sequence[str]:
         """Return the data store that a command without a host uses, if only one fits."""
         if not kinds or identify_service(service).is_stateful:
             return ()
-        if self._calls is None:
-            self._calls = infer_calls(self.stack)
         callees = {
             call.to: identify_service(self.stack.services[call.to])
-            for call in self._calls
+            for call in self._list_calls()
             if call.source == service.name and call.confidence != CONFIDENCE_ASSUMED
         }
         for kind in kinds:

@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from netsim.core.grouping import group_by_key
+from netsim.importers.stack.draft import ScenarioDraft
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import identify_service
 from netsim.importers.stack.service import StackService, parse_constraints
@@ -29,23 +30,6 @@ ROLE, HOSTNAME = "node.role", "node.hostname"
 NODE_LABEL, ENGINE_LABEL = "node.labels.", "engine.labels."
 #: Stands in a list of labels for a node that has no such label.
 NO_VALUE = "other"
-
-
-@dataclass(slots=True)
-class AssumedNodes:
-    """The cluster that the importer assumes for a stack file, which does not describe its nodes.
-
-    Attributes:
-        groups: The scenario settings of each node group.
-        sizing_reasons: Why the groups have this size.
-        min_cores: The fewest CPUs per node with which all reservations fit.
-        label_choices: The assumed value of each label, then those on the fewest and the most nodes.
-    """
-
-    groups: dict[str, dict[str, object]]
-    sizing_reasons: list[str]
-    min_cores: int
-    label_choices: dict[PathTuple, list[object]]
 
 
 class _PlacementRequirements(NamedTuple):
@@ -68,11 +52,6 @@ class _PlacementRequirements(NamedTuple):
             per_node = 1
         is_limited = per_node and "global" not in self.service.mode
         return math.ceil(self.service.task_count / per_node) if is_limited else 1
-
-    @property
-    def has_copies(self) -> bool:
-        """Whether the service is meant to run several tasks."""
-        return self.service.task_count > 1 or "global" in self.service.mode
 
     @property
     def reserved_cpus(self) -> float:
@@ -114,8 +93,8 @@ class _AssumedNode:
 
 def estimate_cluster_nodes(
     stack: Stack, size: tuple[int, int] | None, managers: int | None = None
-) -> AssumedNodes:
-    """Choose the cluster nodes on which to simulate a stack.
+) -> ScenarioDraft:
+    """Return a draft that has only the nodes on which to simulate a stack.
 
     `size` is the node count and the CPUs per node. If it is None, the cluster gets as many of both
     as the stack needs. Without `managers`, the constraints decide the roles.
@@ -147,7 +126,9 @@ def estimate_cluster_nodes(
     stores = (each for each in demands if identify_service(each.service).is_stateful)
     pins = _list_labels(stores)
     # A label means one node, unless the replicas of a service need more.
-    pins |= _list_labels(demands) - _list_labels(each for each in demands if each.has_copies)
+    pins |= _list_labels(demands) - _list_labels(
+        each for each in demands if each.service.has_copies
+    )
     extremes = nodes, _spread_labels(nodes, demands, set())
     nodes = _spread_labels(nodes, demands, pins)
     if len(nodes) > count:
@@ -159,7 +140,17 @@ def estimate_cluster_nodes(
         reasons.append(f"the reservations require {min_cores} CPUs per node")
     groups = _build_node_groups(nodes, cores if size else max(cores, min_cores))
     choices = _list_label_choices(groups, *(_build_node_groups(each, cores) for each in extremes))
-    return AssumedNodes(groups, reasons, min_cores, choices)
+    draft = ScenarioDraft(groups, choices=choices)
+    if size is None:
+        _record_sizes(draft, min_cores, "; ".join(["nodes are not in the stack file", *reasons]))
+    return draft
+
+
+def _record_sizes(draft: ScenarioDraft, min_cores: int, reason: str) -> None:
+    for group, settings in draft.nodes.items():
+        core_range = str(max(2, min_cores)), str(max(16, settings["cores"]))
+        draft.record_assumption(f"nodes.{group}.count", str(settings["count"]), reason)
+        draft.record_assumption(f"nodes.{group}.cores", str(settings["cores"]), reason, core_range)
 
 
 def list_unschedulable_services(stack: Stack) -> list[str]:
@@ -179,7 +170,7 @@ def _read_placement_requirements(service: StackService) -> _PlacementRequirement
     """
     ports = {(p.published, p.protocol) for p in service.ports if p.published and p.mode == "host"}
     demand = _PlacementRequirements(service, {}, set(), ports)
-    for key, operator, value, _ in parse_constraints(service):
+    for key, operator, value, *_ in parse_constraints(service):
         if (key, operator) == (ROLE, "!="):
             # There are only two roles, always in lower case, so excluding one requires the other.
             other_role = "worker" if value == "manager" else "manager"
@@ -262,11 +253,6 @@ def _compute_required_cpus_per_node(
 
     The result covers the worst case: the task is scheduled last, and all other reservations are
     spread evenly over the nodes on which it may run.
-
-    Args:
-        demand: The placement requirements of the service.
-        demands: The placement requirements of all services, including this one.
-        nodes: The nodes of the cluster.
     """
     eligible = [node for node in nodes if node.satisfies(demand)] if demand.reserved_cpus else []
     if not eligible:

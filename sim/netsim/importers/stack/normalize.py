@@ -11,7 +11,7 @@ import os
 import re
 import shlex
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
@@ -33,11 +33,18 @@ _NormalizerByKey = Mapping[str, Callable[[YamlNode], YamlNode]]
 
 def make_node(place: YamlNode, value: Any) -> YamlNode:
     """Convert nested dicts and lists to YAML nodes that have the file position of `place`."""
+    return make_entry(place, value).value
+
+
+def make_entry(place: YamlNode, value: Any) -> YamlEntry:
+    """Return the result of `make_node` as a mapping's entry. An entry inside stays as it is."""
+    if isinstance(value, YamlEntry):
+        return value
     if isinstance(value, dict):
-        value = {key: place.to_entry(make_node(place, item).value) for key, item in value.items()}
+        value = {key: make_entry(place, item) for key, item in value.items()}
     elif isinstance(value, list):
         value = [make_node(place, item) for item in value]
-    return place.with_value(value)
+    return place.to_entry(value)
 
 
 def get_mapping_entries(node: YamlNode | None) -> dict[str, YamlEntry]:
@@ -99,7 +106,7 @@ class ServiceSyntaxNormalizer:
                 self.findings.add(
                     FINDING_IGNORED_SETTING, item, detail, message("stack_fix.restrict_port")
                 )
-            entries += [make_node(item, {"mode": "ingress", **asdict(x)}) for x in ports.ports]
+            entries += [make_node(item, {"mode": "ingress", **x}) for x in ports.ports]
         return node.with_value(entries)
 
     def _normalize_volumes(self, node: YamlNode) -> YamlNode:
@@ -300,11 +307,8 @@ def _parse_volume(node: YamlNode, parts: Sequence[str]) -> YamlNode:
         return make_node(node, {"type": "volume", "target": parts[0]})
     source = parts[0]
     target = parts[1]
-    kind = (
-        "bind"
-        if source[:1] in (".", "/", "~") or source[1:2] == ":" or source[:2] == "\\\\"
-        else "volume"
-    )
+    is_path = source.startswith((".", "/", "~", "\\\\")) or source[1:2] == ":"
+    kind = "bind" if is_path else "volume"
     values: dict[str, Scalar] = {"type": kind, "source": source, "target": target}
     if len(parts) > 2 and "ro" in parts[2].split(","):
         values["read_only"] = True

@@ -23,7 +23,7 @@ from netsim.importers.stack.programs import (
     list_unmodeled_options,
     read_service_options,
 )
-from netsim.importers.stack.proxies import list_proxies
+from netsim.importers.stack.proxies import get_proxy
 from netsim.importers.stack.scalars import format_scalar
 from netsim.importers.stack.service import StackService
 from netsim.scenario.findings import Finding, SourceLocation, make_finding
@@ -45,8 +45,8 @@ def find_unmodeled_settings(stack: Stack) -> Iterator[Finding]:
         options = ProgramOptions()
         settings: list[_Setting] = []
         if section == "services":
-            options = read_service_options(stack, stack.services[name])
-            settings += _iter_program_options(stack, stack.services[name], options)
+            options = read_service_options(stack.services[name])
+            settings += _iter_program_options(stack.services[name], options)
         root = (section, name) if name else (section,)
         for path, leaf in node.iter_leaves():
             keys = [part for part in path if isinstance(part, str)]
@@ -77,9 +77,7 @@ def find_unmodeled_settings(stack: Stack) -> Iterator[Finding]:
             yield make_finding(code, location, detail).model_copy(update={"hazard": hazard})
 
 
-def _iter_program_options(
-    stack: Stack, service: StackService, options: ProgramOptions
-) -> Iterator[_Setting]:
+def _iter_program_options(service: StackService, options: ProgramOptions) -> Iterator[_Setting]:
     """Yield the options of a service's program that could not be read, or are not modeled."""
     command = service.node.get_child("command") or service.node
     yield from (("runtime-setting", spelling, command) for spelling in options.unreadable)
@@ -89,7 +87,7 @@ def _iter_program_options(
         yield "runtime-setting", format_scalar(node.value), node
     # Most flags of a program that netsim does not know have nothing to do with serving.
     code = "runtime-setting" if identify_service(service).has_option_list else "other-setting"
-    for each in list_unmodeled_options(stack, service, options.values):
+    for each in list_unmodeled_options(service, options.values):
         yield code, each.spelling, each.location
 
 
@@ -101,11 +99,8 @@ def is_runtime_variable(name: str, value: str) -> bool:
 
 def _is_proxy_setting(stack: Stack, service: str, leaf: YamlNode) -> bool:
     """Return whether a variable, such as a pooler's `DEFAULT_POOL_SIZE`, sets a key of a call."""
-    proxy = list_proxies(stack).get(service)
-    if not proxy:
-        return False
-    locations = (setting.directive.location for call in proxy.calls for setting in call.settings)
-    return (leaf.file, leaf.line) in locations
+    calls = get_proxy(stack, service).calls
+    return any(each.directive.location == leaf.location for call in calls for each in call.settings)
 
 
 def _is_misspelled(stack: Stack, path: tuple[str, ...]) -> bool:

@@ -3,31 +3,18 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
 from ipaddress import ip_address
 from itertools import cycle
+from typing import Any, NamedTuple
 
 PORT_PROTOCOLS = ("tcp", "udp", "sctp")
 
 
-@dataclass(frozen=True, slots=True)
-class PortMapping:
-    """One port mapping. `published` is None if Swarm picks the port."""
+class PortSpec(NamedTuple):
+    """The ports of a string in the long syntax, and its host IP address, which Swarm ignores."""
 
-    target: int
-    published: int | None
-    protocol: str = "tcp"
-
-
-@dataclass(frozen=True, slots=True)
-class PortSpec:
-    """A parsed Compose port string, such as `127.0.0.1:8080-8081:80-81`.
-
-    `ports` has one mapping per port. `address` is the host IP address, which Swarm ignores.
-    """
-
-    ports: tuple[PortMapping, ...]
-    address: str = ""
+    ports: list[dict[str, Any]]
+    address: str
 
 
 def parse_ports(text: str) -> PortSpec | str:
@@ -55,7 +42,8 @@ def parse_ports(text: str) -> PortSpec | str:
     pairs = sorted(
         zip(cycle(targets), published or [0] * len(targets)), key=lambda pair: str(pair[0])
     )
-    return PortSpec(tuple(PortMapping(t, p or None, protocol) for t, p in pairs), address)
+    ports = [{"target": t, "published": p or None, "protocol": protocol} for t, p in pairs]
+    return PortSpec(ports, address)
 
 
 def _parse_port_range(text: str) -> range | None:

@@ -14,12 +14,13 @@ from netsim.importers.given_options import (
     list_given_options,
     select_unmodeled_options,
 )
+from netsim.importers.proxies.config import Directive
+from netsim.importers.proxies.source import ProxySource
 from netsim.importers.repository.container_files import MAX_LISTED_FILES
 from netsim.importers.repository.files import Location, SourceFile, load_conventions
 from netsim.importers.repository.processes import load_process_rules
 from netsim.importers.repository.python_source import simplify_python_config
 from netsim.importers.repository.source_options import find_source_options
-from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.scalars import format_scalar
 from netsim.importers.stack.service import StackService
 from netsim.scenario.ignore_rules import NETSIM_EXTENSION_KEY
@@ -112,8 +113,7 @@ def correct_role_of_namesake(service: StackService) -> str | None:
     if software and identify_program("", software=software).role in DATA_STORE_ROLES:
         return None
     conventions = load_data_table("stack_conventions.yaml")
-    image_name = re.split("[:@]", service.image.rpartition("/")[2])[0].lower()
-    is_client_image = re.search(conventions["patterns"]["store_client_image"], image_name)
+    is_client_image = re.search(conventions["patterns"]["store_client_image"], service.image_name)
     has_server = find_software_for_image(service.image) and not is_client_image
     has_mount = any(not mount.is_read_only for mount in service.mounts)
     has_port = any(
@@ -186,14 +186,14 @@ def infer_service_role(service: StackService) -> str:
     return identify_service(service).role
 
 
-def read_service_options(stack: Stack, service: StackService) -> ProgramOptions:
+def read_service_options(service: StackService) -> ProgramOptions:
     """Read the options, such as the worker count, of the software that a service runs.
 
     They come from the command, environment variables and mounted configuration files. Values under
     the service's `x-netsim.software_options` key take precedence.
     """
     program = identify_service(service)
-    options = read_options_as_program(stack, service, program)
+    options = read_options_as_program(service, program)
     for name, value, at in find_source_options(
         service.process, program, service.files, service.build
     ):
@@ -206,14 +206,12 @@ def read_service_options(stack: Stack, service: StackService) -> ProgramOptions:
     return options
 
 
-def read_options_as_program(
-    stack: Stack, service: StackService, program: Program
-) -> ProgramOptions:
+def read_options_as_program(service: StackService, program: Program) -> ProgramOptions:
     """Search a service's command, variables and configuration files for options of `program`.
 
     The service need not run `program`. It can be a setup script that configures a database.
     """
-    files = _read_option_files(stack, service, program) if program.facts["options"] else []
+    files = _read_option_files(service, program) if program.facts["options"] else []
     if "setup_command" in program.facts:  # A health check is a common place to run it.
         nodes = service.get_scalars_at_path("healthcheck", "test")
         files += [SourceFile(n.file, "\n" * (n.line - 1) + str(n.value)) for n in nodes]
@@ -221,14 +219,14 @@ def read_options_as_program(
 
 
 def list_unmodeled_options(
-    stack: Stack, service: StackService, values: Mapping[str, int | str]
+    service: StackService, values: Mapping[str, int | str]
 ) -> list[GivenOption]:
     """Return the options of a service's program that are neither simulated nor harmless."""
     program = identify_service(service)
     files = _read_named_files(service, program)
     if not files and "config_marker" in program.facts:
         marker = re.compile(program.facts["config_marker"])
-        files = [each for each in read_config_files(stack, service) if marker.search(each.text)]
+        files = [each for each in read_config_files(service) if marker.search(each.text)]
     given = list_given_options(_get_command_line(service), program, _simplify(service, files))
     return select_unmodeled_options(program, given, values)
 
@@ -245,11 +243,11 @@ def _read_named_files(service: StackService, program: Program) -> list[SourceFil
     return list(filter(None, found))
 
 
-def _read_option_files(stack: Stack, service: StackService, program: Program) -> list[SourceFile]:
+def _read_option_files(service: StackService, program: Program) -> list[SourceFile]:
     """Return the file that a program is told to read, or else all configuration files."""
     found = _read_named_files(service, program)
     if not found and not (service.built_image and "config_argument" in program.facts):
-        found = list(read_config_files(stack, service))
+        found = list(read_config_files(service))
         found += service.built_image.edits if service.built_image else ()
     return _simplify(service, found)
 
@@ -263,7 +261,7 @@ def _simplify(service: StackService, files: list[SourceFile]) -> list[SourceFile
     ]
 
 
-def read_config_files(stack: Stack, service: StackService) -> Iterator[SourceFile]:
+def read_config_files(service: StackService) -> Iterator[SourceFile]:
     """Yield each configuration file that a service mounts, or that its Dockerfile copies."""
     files = service.files
     paths = list[str]()
@@ -293,3 +291,17 @@ def _get_command_line(service: StackService) -> CommandLine:
         service.command_text,
         {"": process.location} | {name: each.location for name, each in service.variables.items()},
     )
+
+
+def open_proxy_source(program: str, service: StackService) -> ProxySource:
+    """Return what the reader for a proxy's `program` can see of a service."""
+    process = service.process
+    default = process.location if process.location[0] else service.location
+    places = {format_scalar(node.value): node.location for node in service.arguments}
+    arguments = [(word, places.get(word, default)) for word in process.arguments or places]
+    places = {k: n.location for k, n in service.get_mapping_at_path("environment").items()}
+    environment = {
+        name: Directive(name, (value,), places.get(name, default))
+        for name, value in process.environment.items()
+    }
+    return ProxySource(program, service.files, arguments, environment)

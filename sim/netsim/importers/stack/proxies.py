@@ -23,13 +23,13 @@ from netsim.importers.proxies.rules import (
     translate_directives,
 )
 from netsim.importers.proxies.source import ProxySource
-from netsim.importers.proxies.startup import find_rejected_option, lacks_ping
 from netsim.importers.proxies.traefik import read_traefik
+from netsim.importers.proxies.traefik_options import find_rejected_option, lacks_ping
 from netsim.importers.repository.files import Location
 from netsim.importers.stack.conventions import get_pattern
 from netsim.importers.stack.host_names import HostResolver
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.programs import identify_service, read_config_files
+from netsim.importers.stack.programs import identify_service, open_proxy_source, read_config_files
 from netsim.importers.stack.replica_sets import list_replica_sets
 from netsim.importers.stack.routing_labels import get_routing_labels
 from netsim.importers.stack.scalars import format_scalar
@@ -135,14 +135,14 @@ def list_proxies(stack: Stack) -> dict[str, StackProxy]:
         kind = next((n for n in (*names, program.product) if n in (*_READERS, "traefik")), None)
         if kind is None:
             if program.role == "proxy" or "database-proxy" in names:
-                proxies[name] = StackProxy(findings=list(_report_unknown_format(stack, service)))
+                proxies[name] = StackProxy(findings=list(_report_unknown_format(service)))
             elif "nginx" in service.process.others:
                 # It serves a process next to it, so its limits apply to no call.
-                source = _open_source("nginx", service)
+                source = open_proxy_source("nginx", service)
                 config = ProxyConfig(directives=read_nginx(source).directives)
                 proxies[name] = _Linker(stack, name, source, hosts).link(config)
             continue
-        proxies[name] = _read_proxy(stack, service, _open_source(kind, service), labels, hosts)
+        proxies[name] = _read_proxy(stack, service, open_proxy_source(kind, service), labels, hosts)
         if kind == "traefik":
             unread = {n: e for n, e in unread.items() if not stack.list_shared_networks(name, n)}
     if unread:
@@ -153,6 +153,11 @@ def list_proxies(stack: Stack) -> dict[str, StackProxy]:
         proxies[name].findings += _find_shared_client_limits(stack.services[name], proxies)
     stack.proxy_cache = proxies
     return proxies
+
+
+def get_proxy(stack: Stack, name: str) -> StackProxy:
+    """Return what was read about a service as a proxy. For any other service, that is nothing."""
+    return list_proxies(stack).get(name) or StackProxy()
 
 
 def _read_proxy(
@@ -214,21 +219,8 @@ def _iter_labels(stack: Stack, service: StackService) -> Iterator[Directive]:
         prefix, _, name = re.sub(r"\[\d+\]", "", key).lower().partition(".")
         if prefix == "traefik":
             value = format_scalar(node.value)
-            location = (node.file, node.line)
+            location = node.location
             yield Directive(name, (value,), location, label=(service.name, key))
-
-
-def _open_source(program: str, service: StackService) -> ProxySource:
-    process = service.process
-    default = process.location if process.location[0] else service.location
-    places = {format_scalar(node.value): (node.file, node.line) for node in service.arguments}
-    arguments = [(word, places.get(word, default)) for word in process.arguments or places]
-    places = {k: (n.file, n.line) for k, n in service.get_mapping_at_path("environment").items()}
-    environment = {
-        name: Directive(name, (value,), places.get(name, default))
-        for name, value in process.environment.items()
-    }
-    return ProxySource(program, service.files, arguments, environment)
 
 
 def _rank_route(upstream: Upstream) -> tuple[bool, int, int]:
@@ -332,7 +324,7 @@ class _Linker:
             "is_set": not self._set_members.isdisjoint(servers),
             "addresses": sum(services[n].task_count if n in by_tasks else 1 for n in servers),
             "version": parse_image_version(image),
-            "hides_replicas": not (by_tasks or len(servers) > 1) and _has_replicas(services[first]),
+            "hides_replicas": not (by_tasks or len(servers) > 1) and services[first].has_copies,
             "sees_one_subnet": bool(self.name) and _sees_one_subnet(services[self.name]),
         }
         settings, omitted = translate_directives(self.source.program, directives, context)
@@ -372,10 +364,6 @@ def _drop_equal_weights(upstream: Upstream) -> Sequence[Directive]:
         values.add("1")
     is_equal = len(values) == 1 and values != {"0"}
     return [each for each in upstream.directives if not (is_equal and each in weights)]
-
-
-def _has_replicas(service: StackService) -> bool:
-    return service.task_count > 1 or service.mode == "global"
 
 
 def _sees_one_subnet(proxy: StackService) -> bool:
@@ -439,9 +427,9 @@ def _find_shared_client_limits(
                 yield make_finding("shared-client-limit", per.directive.location, detail, fix)
 
 
-def _report_unknown_format(stack: Stack, service: StackService) -> Iterator[Finding]:
+def _report_unknown_format(service: StackService) -> Iterator[Finding]:
     """Report a proxy without a reader if it has configuration, which Envoy always needs."""
-    file = next(iter(read_config_files(stack, service)), None)
+    file = next(iter(read_config_files(service)), None)
     has_configs = service.get_yaml_node_at_path("configs") is not None
     if file or has_configs or identify_service(service).product == "envoy":
         yield _report_unread(service, (file[0], 1) if file else service.location, "")

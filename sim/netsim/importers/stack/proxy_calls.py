@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from netsim.core.grouping import group_by_key
 from netsim.importers.proxies.rules import CallSetting
-from netsim.importers.stack.normalize import get_list_items, get_mapping_entries
+from netsim.importers.stack.normalize import get_list_items, get_mapping_entries, make_entry
 from netsim.importers.stack.proxies import OUTER_TRAEFIK, ProxyCall, StackProxy
 from netsim.scenario.schema.targets import TASKS_DNS_PREFIX
 from netsim.scenario.upstreams import ConfiguredUpstream
@@ -71,10 +71,7 @@ def apply_proxy_settings(
 ) -> None:
     """Add the keys that the calls of proxies omit, each with the file and line of its directive.
 
-    Args:
-        tree: The scenario. It is modified in place.
-        proxies: The proxies of its stack.
-        names: The name in the scenario of each service in the stack.
+    `tree` is the scenario, which is modified in place.
     """
     by_name = {names[name]: proxy for name, proxy in proxies.items() if name in names}
     for name, entry in get_mapping_entries(tree.get_child("services")).items():
@@ -158,7 +155,7 @@ def _add_backups(
         return to
     added = [(TASKS_DNS_PREFIX if by_tasks else "") + name for name, by_tasks in backups.items()]
     entries["to"] = to.to_entry([*own, *map(to.with_value, added)])
-    node.value = entries | {"backups": to.to_entry(list(map(to.with_value, backups)))}
+    node.value = entries | {"backups": make_entry(to, list(backups))}
     return entries["to"].value
 
 
@@ -168,11 +165,9 @@ def _apply_to_call(node: YamlNode, to: YamlNode, call: ProxyCall) -> None:
     for key, value, directive in call.settings:
         place = YamlNode(*directive.location, 1, None)
         top, _, below = key.partition(".")
-        if isinstance(value, list):
-            value = [place.to_entry(item).value for item in value]
-        entry = added.setdefault(top, place.to_entry({} if below else value))
+        entry = added.setdefault(top, make_entry(place, {} if below else value))
         if isinstance(entry.value.value, dict):
-            entry.value.value[below] = place.to_entry(value)
+            entry.value.value[below] = make_entry(place, value)
     if "client" in explicit:  # The library's preset describes its connections.
         added.pop("connection", None)
     node.value = added | explicit

@@ -14,7 +14,6 @@ from typing import Any
 from netsim.core.errors import InputFileError
 from netsim.core.grouping import group_by_key
 from netsim.core.yaml_edit import KeyPath, YamlEditError, parse_spans, set_value
-from netsim.importers.stack.assumed_entries import split_off_assumed_entries
 from netsim.importers.stack.writer import (
     YamlBlock,
     add_assumed_entries,
@@ -78,11 +77,14 @@ def _hash(value: object) -> str:
     return hash_text(repr(value))[:_HASH_LENGTH]
 
 
+def _parse(text: str) -> Any:
+    has_keys = re.search(r"(?m)^\s*[^#\s]", text)
+    return parse_yaml(text, "the earlier import", []).to_python() if has_keys else {}
+
+
 def _list_leaves(block: YamlBlock) -> Leaves:
     """Return a block's values by path. A call is one value, and is found by its target."""
-    text = "\n".join(block.lines)
-    has_keys = re.search(r"(?m)^\s*[^#\s]", text)
-    data = parse_yaml(text, "the earlier import", []).to_python() if has_keys else {}
+    data = _parse("\n".join(block.lines))
     assumed = {(_ASSUMED, key): entry for key, entry in block.assumed.items()}
     return dict(_flatten(data, ()) if data else ()) | assumed
 
@@ -106,12 +108,16 @@ def _is_one_value(path: KeyPath) -> bool:
 def _split_into_blocks(text: str) -> list[YamlBlock]:
     parts: dict[str, list[str]] = {"": []}
     name = ""
-    lines, assumed = split_off_assumed_entries(text)
-    for line in lines:
+    is_assumed = False
+    for line in text.splitlines():
         if line.startswith((CHECKSUM_PREFIX, "# Checksums. ", "# What import wrote")):
             continue
         top = re.match(r"([\w-]+)\s*:", line)
         service = re.match(r"  (?:\"([^\"]+)\"|([\w.-]+))\s*:", line)
+        if top:
+            is_assumed = top[1] == _ASSUMED
+        if is_assumed and not line.startswith("#"):
+            continue
         if top:
             name = "" if top[1] in _HEAD_KEYS or top[1].startswith("x-") else top[1]
         elif service and name.partition(".")[0] == "services":
@@ -119,7 +125,9 @@ def _split_into_blocks(text: str) -> list[YamlBlock]:
         if not (top and name == "services"):
             parts.setdefault(name, []).append(line)
     blocks = [YamlBlock(key, tuple("\n".join(x).rstrip().split("\n"))) for key, x in parts.items()]
-    return add_assumed_entries([each for each in blocks if any(each.lines)], assumed)
+    return add_assumed_entries(
+        [each for each in blocks if any(each.lines)], _parse(text).get(_ASSUMED) or {}
+    )
 
 
 def _merge(new: Sequence[YamlBlock], previous: str) -> tuple[list[YamlBlock], list[str]]:

@@ -12,6 +12,7 @@ health checks.
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
@@ -90,13 +91,13 @@ def list_replica_sets(stack: Stack) -> list[StackReplicaSet]:
 
 def read_driver_options(
     client: StackService, driver: str, members: tuple[str, ...]
-) -> dict[str, str]:
+) -> dict[str, object]:
     """Return the options of the client preset `driver` that a service's URI for a set has.
 
     Names are case-insensitive. A value that the preset cannot use, such as 0 for "no limit", is
     left out.
     """
-    options = {}
+    options: dict[str, object] = {}
     for node in client.get_mapping_at_path("environment").values():
         address, _, query = str(node.value).partition("?")
         given = dict(parse_qsl(query.lower())) if any(n in address for n in members) else {}
@@ -106,7 +107,7 @@ def read_driver_options(
             pattern = "|".join(kind) if is_word else _URI_VALUE_PATTERN_BY_TYPE.get(kind, "(?!)")
             value = given.get(name.lower(), "")
             if re.fullmatch(pattern, value):
-                options[name] = value
+                options[name] = value if is_word else json.loads(value)
     return options
 
 
@@ -119,11 +120,11 @@ def _get_data_store_name(service: StackService) -> str:
     return str(program.facts.get("monitors", program.name))
 
 
-def _identify_set_software(stack: Stack, service: StackService) -> Program:
+def _identify_set_software(service: StackService) -> Program:
     """Return the software of the set that a service would form, such as Galera for MariaDB."""
     program = identify_service(service)
     cluster = program.facts.get("cluster")
-    if cluster and _read_option(stack, service, cluster["option"]):
+    if cluster and _read_option(service, cluster["option"]):
         return identify_program("", software=cluster["software"])
     return program
 
@@ -132,9 +133,9 @@ def _is_sharded(program: Program) -> bool:
     return "replica_set.shards" in program.facts
 
 
-def _read_option(stack: Stack, service: StackService, key: str) -> str:
+def _read_option(service: StackService, key: str) -> str:
     default = identify_service(service).facts["options"].get(key, {}).get("default", "")
-    value = read_service_options(stack, service).values.get(key, default)
+    value = read_service_options(service).values.get(key, default)
     return "" if value == OPTION_VALUE_UNKNOWN else str(value)
 
 
@@ -170,22 +171,20 @@ def _iter_replica_set_peer_pairs(
     client's connection string lists both. The second name can be None. The caller must check that
     both run the same data store.
     """
-    set_names = {name: _read_option(stack, each, "replica_set") for name, each in services.items()}
+    set_names = {name: _read_option(each, "replica_set") for name, each in services.items()}
     # Such members meet at run time, so that no setting names the others.
-    sharded = [
-        n for n, each in services.items() if _is_sharded(_identify_set_software(stack, each))
-    ]
+    sharded = [n for n, each in services.items() if _is_sharded(_identify_set_software(each))]
     for name in sharded:
         yield from ((name, other) for other in sharded if stack.list_shared_networks(name, other))
     for name, service in services.items():
-        primary = hosts.find_service(name, _read_option(stack, service, "primary"))
+        primary = hosts.find_service(name, _read_option(service, "primary"))
         yield name, primary
         if primary or not set_names[name]:
             continue
         # A Sentinel whose configuration cannot be read watches the replicas next to it.
         is_monitor = "monitors" in identify_service(service).facts
         for other in services:
-            is_watched = is_monitor and _read_option(stack, services[other], "primary")
+            is_watched = is_monitor and _read_option(services[other], "primary")
             is_peer = set_names[other] == set_names[name] or is_watched
             if is_peer and stack.list_shared_networks(name, other):
                 yield name, other
@@ -212,10 +211,10 @@ def _build_replica_set(
     Returns None if their software has no automatic failover, or if fewer than two tasks can be the
     primary. `taken` holds the names that the set must not use.
     """
-    programs = {each.name: _identify_set_software(stack, each) for each in group}
+    programs = {each.name: _identify_set_software(each) for each in group}
     electors = [each for each in group if "replica_set.failover" in programs[each.name].facts]
-    helpers = tuple(each.name for each in group if not _can_be_primary(stack, each))
-    named = {hosts.find_service(each.name, _read_option(stack, each, "primary")) for each in group}
+    helpers = tuple(each.name for each in group if not _can_be_primary(each))
+    named = {hosts.find_service(each.name, _read_option(each, "primary")) for each in group}
     members = sorted(
         (each for each in group if each.name not in helpers), key=lambda s: s.name not in named
     )
@@ -223,7 +222,7 @@ def _build_replica_set(
     if not electors or task_count < 2:
         return None
     program = programs[electors[0].name]
-    label = re.sub(r"[^\w-]", "-", _read_option(stack, electors[0], "replica_set"))
+    label = re.sub(r"[^\w-]", "-", _read_option(electors[0], "replica_set"))
     name = label if NAME_REGEX.fullmatch(label) else program.name
     while name in (*taken, "outside"):
         name += "-set"
@@ -247,10 +246,10 @@ def _count_shards(task_count: int, options: dict[str, int | str]) -> int:
     return max(1, task_count // (1 + int(options.get("cluster_replicas", usual))))
 
 
-def _can_be_primary(stack: Stack, service: StackService) -> bool:
+def _can_be_primary(service: StackService) -> bool:
     return (
         identify_service(service).is_stateful
-        and _read_option(stack, service, "member_mode") not in ("arbiter", "hidden")
+        and _read_option(service, "member_mode") not in ("arbiter", "hidden")
         and "arbiter" not in service.name
     )
 
@@ -264,14 +263,14 @@ def _read_set_options(
     runs a setup script for them.
     """
     marker = program.facts.get("setup_command", "")
-    sources = [read_service_options(stack, each).values for each in electors]
-    sources += [read_options_as_program(stack, each, program).values for each in electors]
+    sources = [read_service_options(each).values for each in electors]
+    sources += [read_options_as_program(each, program).values for each in electors]
     if marker:
         for service in stack.services.values():
             # A script that configures the set names its members.
             text = str(service.node.to_python())
             if marker in text and any(each.name in text for each in electors):
-                sources.append(read_options_as_program(stack, service, program).values)
+                sources.append(read_options_as_program(service, program).values)
     return {
         key: value
         for values in reversed(sources)

@@ -13,7 +13,6 @@ users never call them. The strongest evidence decides:
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Literal
 
 from netsim.importers.stack.call_graph import CONFIDENCE_EXPLICIT, StackCall
 from netsim.importers.stack.conventions import get_pattern, is_named_like
@@ -21,43 +20,30 @@ from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import identify_service, infer_service_role, read_role
 from netsim.importers.stack.proxies import list_proxies
 from netsim.importers.stack.service import StackService
-from netsim.scenario.programs import MONITORING_ROLES, find_well_known_image_name
-
-Evidence = Literal["role", "mount", "image", "name", "backends"]
+from netsim.scenario.programs import MONITORING_ROLES
 
 
-def find_auxiliary_services(stack: Stack, calls: Sequence[StackCall]) -> dict[str, Evidence]:
-    """Return the services that get no requests from users, each with the evidence for that."""
-    auxiliary: dict[str, Evidence] = {}
-    for name, service in stack.services.items():
-        if evidence := _find_evidence(stack, service, calls):
-            auxiliary[name] = evidence
-    proxies = [name for name in list_proxies(stack) if name in stack.services]
-    for name in proxies:
-        if name not in auxiliary and _has_only_backends_in(stack, name, calls, auxiliary):
-            auxiliary[name] = "backends"
+def find_auxiliary_services(stack: Stack, calls: Sequence[StackCall]) -> list[str]:
+    """Return the services that get no requests from users."""
+    auxiliary = [name for name, each in stack.services.items() if _is_auxiliary(stack, each, calls)]
+    for name in list_proxies(stack):
+        is_open = name in stack.services and name not in auxiliary
+        if is_open and _has_only_backends_in(stack, name, calls, auxiliary):
+            auxiliary.append(name)
     return auxiliary
 
 
-def _find_evidence(
-    stack: Stack, service: StackService, calls: Sequence[StackCall]
-) -> Evidence | None:
-    """Return what shows that a service is off the path, or None if it can be on it."""
+def _is_auxiliary(stack: Stack, service: StackService, calls: Sequence[StackCall]) -> bool:
     if stated := read_role(service):
-        return "role" if stated in MONITORING_ROLES else None
+        return stated in MONITORING_ROLES
     program = identify_service(service)
-    if program.role in MONITORING_ROLES and (
-        program.name or find_well_known_image_name(service.image)
-    ):
-        return "image"
-    if program.role not in ("app", "worker", *MONITORING_ROLES):
-        return None
+    if program.role in MONITORING_ROLES:
+        return True
+    if program.role not in ("app", "worker"):
+        return False
     if program.role == "app" and _is_called_by_application(stack, service, calls):
-        return None
-    if _watches_host(service):
-        return "mount"
-    is_named = program.role in MONITORING_ROLES or is_named_like("operations", service)
-    return "name" if is_named else None
+        return False
+    return _watches_host(service) or is_named_like("operations", service)
 
 
 def _watches_host(service: StackService) -> bool:
@@ -86,7 +72,7 @@ def _is_called_by_application(
 
 
 def _has_only_backends_in(
-    stack: Stack, proxy: str, calls: Sequence[StackCall], auxiliary: dict[str, Evidence]
+    stack: Stack, proxy: str, calls: Sequence[StackCall], auxiliary: Sequence[str]
 ) -> bool:
     """Return whether a proxy forwards only to services off the path.
 
@@ -97,7 +83,7 @@ def _has_only_backends_in(
     if is_shared and is_discovering_proxy(service):
         return False
     backends = {call.to for call in calls if call.source == proxy and call.kind != "background"}
-    return bool(backends) and backends <= auxiliary.keys()
+    return bool(backends) and backends.issubset(auxiliary)
 
 
 def is_discovering_proxy(service: StackService) -> bool:

@@ -23,7 +23,7 @@ from netsim.core.units import (
     format_exact_duration,
     parse_duration,
 )
-from netsim.scenario.yaml_tree import INF_OR_NAN_PATTERN, Scalar, YamlDialect
+from netsim.scenario.yaml_tree import INF_OR_NAN_PATTERN, VALUE_BY_YAML_KEYWORD, Scalar, YamlDialect
 
 _FLOAT_PATTERN = re.compile(r"[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?")
 _INTEGER_PATTERN = re.compile(r"[-+]?(0[xX][0-9a-fA-F]+|0[bB][01]+|0[oO]?[0-7]+|0|[1-9][0-9]*)")
@@ -45,10 +45,8 @@ def parse_scalar(event: yaml.ScalarEvent) -> Scalar:
     text: str = event.value
     if not event.implicit[0] or event.style in ("'", '"', "|", ">"):
         return text
-    if text in ("", "~", "null", "Null", "NULL"):
-        return None
-    if text in ("true", "True", "TRUE", "false", "False", "FALSE"):
-        return text.lower() == "true"
+    if text in VALUE_BY_YAML_KEYWORD:
+        return VALUE_BY_YAML_KEYWORD[text]
     if INF_OR_NAN_PATTERN.fullmatch(text):
         return float(text.replace(".", ""))
     return _parse_number(text) if text[0] in "+-.0123456789" else text
@@ -110,11 +108,9 @@ def _format_float(value: float) -> str:
 def parse_memory_bytes(text: str) -> int | None:
     """Parse a size such as 512M or 1.5g to bytes, in powers of 1024. Return None if invalid."""
     match = _MEMORY_SIZE_PATTERN.fullmatch(text)
-    return (
-        None
-        if match is None
-        else int(float(match[1]) * 1024 ** " kmgtp".index((match[2] or " ").lower()))
-    )
+    if match is None:
+        return None
+    return int(float(match[1]) * 1024 ** " kmgtp".index((match[2] or " ").lower()))
 
 
 def parse_cpus(text: str) -> float | None:

@@ -5,14 +5,16 @@ from __future__ import annotations
 import re
 from contextlib import suppress
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 from netsim.core.units import UnitError, parse_duration
 from netsim.importers.repository.builds import Build
 from netsim.importers.repository.container_files import ContainerFiles
 from netsim.importers.repository.dockerfile import BuiltImage, Setting
+from netsim.importers.repository.links import split_reference
 from netsim.importers.repository.processes import Process
 from netsim.importers.stack.interpolation import load_compose_schema
-from netsim.importers.stack.normalize import get_list_items, get_mapping_entries
+from netsim.importers.stack.normalize import get_list_items, get_mapping_entries, make_entry
 from netsim.importers.stack.scalars import format_scalar, parse_cpus
 from netsim.scenario.programs import Program
 from netsim.scenario.schema.placement import parse_constraint
@@ -89,7 +91,7 @@ class StackService:
     @property
     def location(self) -> tuple[str, int]:
         """The file and line at which the service is defined."""
-        return self.node.file, self.entry.line
+        return self.entry.location
 
     def get_yaml_node_at_path(self, *path: str) -> YamlNode | None:
         """Return the YAML node at a path of keys, or None if it is not set."""
@@ -106,6 +108,11 @@ class StackService:
         return self.get_text_at_path("image")
 
     @property
+    def image_name(self) -> str:
+        """The image without its registry, owner and tag, in lower case."""
+        return split_reference(self.image)[1]
+
+    @property
     def base_image(self) -> str:
         """The image that its Dockerfile starts from, or else its own image."""
         return self.built_image.base if self.built_image else self.image
@@ -114,7 +121,7 @@ class StackService:
     def variables(self) -> dict[str, Setting]:
         """The environment variables, including those of the Dockerfile."""
         return (self.built_image.environment if self.built_image else {}) | {
-            name: Setting([format_scalar(node.value)], (node.file, node.line))
+            name: Setting([format_scalar(node.value)], node.location)
             for name, node in self.get_mapping_at_path("environment").items()
             if node.value is not None
         }
@@ -123,7 +130,7 @@ class StackService:
     def stop_signal(self) -> Setting | None:
         """The `stop_signal`, or else the Dockerfile's `STOPSIGNAL`."""
         if node := self.get_yaml_node_at_path("stop_signal"):
-            return Setting([format_scalar(node.value)], (node.file, node.line))
+            return Setting([format_scalar(node.value)], node.location)
         return self.built_image.settings.get("STOPSIGNAL") if self.built_image else None
 
     @property
@@ -134,7 +141,7 @@ class StackService:
         if not check:
             return own
         node = YamlNode(*check.location, 1, None)
-        entries = {"test": node.to_entry([node.with_value(word) for word in check.words])}
+        entries = {"test": make_entry(node, list(check.words))}
         for key in ("interval", "timeout", "start_period", "start_interval"):
             text = check.flags.get(key.replace("_", "-"), "")
             with suppress(UnitError):
@@ -185,6 +192,11 @@ class StackService:
     def has_tasks(self) -> bool:
         """Whether the service runs at all, which it does not with `replicas: 0`."""
         return bool(self.task_count) or "global" in self.mode
+
+    @property
+    def has_copies(self) -> bool:
+        """Whether the service is meant to run several tasks."""
+        return self.task_count > 1 or "global" in self.mode
 
     def get_cpus(self, kind: str) -> float | None:
         """Return the CPUs in the service's "limits" or "reservations", or None if not valid."""
@@ -252,15 +264,20 @@ class StackService:
         }
 
 
-def find_pinning_constraint(service: StackService) -> str | None:
-    """Return the placement constraint that ties a service to one node by hostname or node ID.
+class Constraint(NamedTuple):
+    """A placement constraint, such as `node.role == manager`, and the service that has it."""
 
-    Returns None if the service has no such constraint.
-    """
-    for node in service.get_scalars_at_path("deploy", "placement", "constraints"):
-        if re.match(r"\s*node\.(hostname|id|ip)\s*==", str(node.value)):
-            return str(node.value)
-    return None
+    key: str
+    operator: str
+    value: str
+    node: YamlNode
+    service: StackService
+
+
+def find_pinning_constraint(service: StackService) -> str | None:
+    """Return the hostname of the only node that a service's constraints allow, if there is one."""
+    rules = parse_constraints(service)
+    return next((x.value for x in rules if (x.key, x.operator) == ("node.hostname", "==")), None)
 
 
 def is_kept_on_managers(service: StackService) -> bool:
@@ -271,14 +288,14 @@ def is_kept_on_managers(service: StackService) -> bool:
 
 def find_label_constraint(service: StackService) -> str | None:
     """Return the first constraint that requires a label, as `node.labels.db == true`, or None."""
-    for key, operator, value, _ in parse_constraints(service):
+    for key, operator, value, *_ in parse_constraints(service):
         if ".labels." in key and operator == "==":
             return f"{key} == {value}"
     return None
 
 
-def parse_constraints(service: StackService) -> list[tuple[str, str, str, YamlNode]]:
-    """Return the key, operator, value and YAML node of each valid placement constraint.
+def parse_constraints(service: StackService) -> list[Constraint]:
+    """Return the valid placement constraints of a service.
 
     Simulated nodes have neither Docker's IDs nor the real addresses, so a constraint that requires
     one becomes a constraint on a hostname.
@@ -292,5 +309,5 @@ def parse_constraints(service: StackService) -> list[tuple[str, str, str, YamlNo
         if key in ("node.id", "node.ip") and operator == "==":
             key = "node.hostname"
             value = NODE_ID_HOSTNAME_PREFIX + re.sub(r"[\W_]", "-", value)
-        rules.append((key, operator, value, node))
+        rules.append(Constraint(key, operator, value, node, service))
     return rules

@@ -7,7 +7,7 @@ settings that the Docker CLI accepts but the daemon rejects.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from ipaddress import IPv4Address, IPv4Network, collapse_addresses
@@ -24,12 +24,14 @@ from netsim.importers.stack.conventions import (
 )
 from netsim.importers.stack.external import list_unreachable_ports
 from netsim.importers.stack.finding_log import FINDING_IGNORED_SETTING, FindingLog
+from netsim.importers.stack.interpolation import load_compose_schema
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.merge import QUANTITY_KEYS, ZERO_DURATION_PATTERN
 from netsim.importers.stack.needs import NeedFinder
 from netsim.importers.stack.normalize import (
     get_list_items,
     get_mapping_entries,
+    make_entry,
     make_node,
     normalize_key_value_pairs,
 )
@@ -56,16 +58,7 @@ from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode
 
 #: Networks that exist on every node. A stack refers to them as external networks.
 NODE_LOCAL_NETWORKS = ("host", "bridge", "none")
-_INVALID_NAME_CHARS_PATTERN = re.compile(r"[^a-zA-Z0-9_-]+")
 _RESERVED_SERVICE_NAMES = ("outside", "leader")
-_UPDATE_CONFIG_KEYS = (
-    "parallelism",
-    "delay",
-    "failure_action",
-    "monitor",
-    "max_failure_ratio",
-    "order",
-)
 _LOCAL_DRIVERS = ("bridge", "host", "null", "macvlan", "ipvlan")
 #: The largest values that a scenario takes. Larger ones make no difference.
 _MAX_BY_KEY = {"retries": 1000, "max_attempts": 10**6, "parallelism": 10**6, "pids": 10**7}
@@ -115,12 +108,9 @@ class StackTranslator:
     def _sanitize_service_name(self, name: str) -> str:
         if NAME_REGEX.fullmatch(name) and name not in _RESERVED_SERVICE_NAMES:
             return name
-        other = (_INVALID_NAME_CHARS_PATTERN.sub("-", name).strip("-_") or "service")[:55]
-        other = (
-            f"{other}-service"
-            if other in _RESERVED_SERVICE_NAMES or other in self.names.values()
-            else other
-        )
+        other = sanitize_name(name, "service")[:55]
+        if other in _RESERVED_SERVICE_NAMES or other in self.names.values():
+            other += "-service"
         if name not in _RESERVED_SERVICE_NAMES:
             detail = message("stack.invalid_service_name", service=name)
             fix = message("stack_fix.rename_service", name=other)
@@ -141,9 +131,9 @@ class StackTranslator:
         if resources := dict(self._translate_resources(service)):
             yield "resources", _locate(service, "deploy", "resources").to_entry(resources)
         if (nofile := read_open_file_limit(service)) is not None:
-            yield "ulimits", _make_mapping_entry(_locate(service, "ulimits"), {"nofile": nofile})
+            yield "ulimits", make_entry(_locate(service, "ulimits"), {"nofile": nofile})
         if sysctls := dict(_read_sysctls(service)):
-            yield "sysctls", _make_mapping_entry(_locate(service, "sysctls"), sysctls)
+            yield "sysctls", make_entry(_locate(service, "sysctls"), sysctls)
         yield from self._translate_software(service)
         yield from self._translate_policies(service)
 
@@ -184,26 +174,24 @@ class StackTranslator:
         return {k: v for k, v in given.items() if self._check_choice(service, k, v.value)}
 
     def _translate_image(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
-        image: dict[str, Scalar] = {"name": service.image} if service.image else {}
-        stop = infer_stop_behavior(self.stack, service)
+        image: dict[str, Any] = {"name": service.image} if service.image else {}
+        stop = infer_stop_behavior(service)
         if stop and stop.outcome != "unknown":
             image["shutdown_time"] = "0s" if stop.outcome == "cuts" else None
-        exit_code = infer_stop_exit_code(self.stack, service)
+        exit_code = infer_stop_exit_code(service)
         if exit_code is not None:
             image["stop_exit_code"] = exit_code
-        node = _locate(service, "image")
-        settings = {key: node.to_entry(value) for key, value in image.items()}
         if needs := self._needs.find_start_needs(service):
             place = YamlNode(*needs.location, 1, None)
-            settings["needs"] = self._list_names(place, needs.services)
-            settings["if_unavailable"] = place.to_entry("wait" if needs.waits else "exit")
+            image["needs"] = self._list_names(place, needs.services)
+            image["if_unavailable"] = place.to_entry("wait" if needs.waits else "exit")
             if needs.max_wait_s:
-                settings["max_wait"] = place.to_entry(f"{needs.max_wait_s:g}s")
-        if settings:
-            yield "image", node.to_entry(settings)
+                image["max_wait"] = place.to_entry(f"{needs.max_wait_s:g}s")
+        if image:
+            yield "image", make_entry(_locate(service, "image"), image)
 
     def _list_names(self, place: YamlNode, names: Sequence[str]) -> YamlEntry:
-        return place.to_entry([place.with_value(self.names.get(name, name)) for name in names])
+        return make_entry(place, [self.names.get(name, name) for name in names])
 
     def _translate_endpoint_mode(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
         mode = _locate(service, "deploy", "endpoint_mode")
@@ -224,8 +212,8 @@ class StackTranslator:
             yield "role", role.to_entry(role.value)
         elif corrected := correct_role_of_namesake(service):
             yield "role", service.node.to_entry(corrected)
-        if options := read_service_options(self.stack, service).values:
-            yield "software_options", _make_mapping_entry(service.node, options)
+        if options := read_service_options(service).values:
+            yield "software_options", make_entry(service.node, options)
         program = identify_service(service)
         storage = classify_storage(self.stack, service)
         default_storage = "local" if program.is_stateful and service.image else "none"
@@ -243,16 +231,10 @@ class StackTranslator:
                 continue
             if name != "default" and name not in self.stack.resources_by_section["networks"]:
                 text = f'undefined network "{name}" at {service.name}'
-                self.findings.add_docker_rejection(
-                    (given.value.file, given.line),
-                    text,
-                    message("stack_fix.declare_network", network=name),
-                )
-            aliases = [
-                alias
-                for alias in get_list_items(given.value.get_child("aliases"))
-                if isinstance(alias.value, str)
-            ]
+                fix = message("stack_fix.declare_network", network=name)
+                self.findings.add_docker_rejection(given.location, text, fix)
+            items = get_list_items(given.value.get_child("aliases"))
+            aliases = [alias for alias in items if isinstance(alias.value, str)]
             settings = {"aliases": given.with_value(aliases)} if aliases else None
             yield sanitize_network_name(name), given.with_value(settings)
 
@@ -263,12 +245,8 @@ class StackTranslator:
                 self.findings.add("unreachable-port", port.node, detail)
                 continue
             key = (port.published or 0, port.protocol)
-            other = (
-                self.publishing_service_by_port.setdefault(key, service.name)
-                if port.published
-                else service.name
-            )
-            if other != service.name and port.mode != "host":
+            other = self.publishing_service_by_port.setdefault(key, service.name)
+            if port.published and other != service.name and port.mode != "host":
                 detail = message(
                     "stack.port_conflict", service=service.name, other=other, port=port.published
                 )
@@ -276,13 +254,8 @@ class StackTranslator:
                     port.node, detail, message("stack_fix.change_port")
                 )
                 continue
-            settings: dict[str, Scalar] = {
-                "target": port.target,
-                "published": port.published,
-                "protocol": port.protocol,
-                "mode": port.mode,
-            }
-            yield make_node(port.node, {k: v for k, v in settings.items() if v})
+            keys = ("target", "published", "protocol", "mode")
+            yield make_node(port.node, {x: getattr(port, x) for x in keys if getattr(port, x)})
 
     def _translate_placement(self, service: StackService) -> Iterator[tuple[str, YamlEntry]]:
         path = ("deploy", "placement")
@@ -351,7 +324,8 @@ class StackTranslator:
         for key in ("update_config", "rollback_config"):
             if node := service.get_yaml_node_at_path("deploy", key):
                 given = self._read_policy(service, node)
-                yield key, node.to_entry({k: given[k] for k in given if k in _UPDATE_CONFIG_KEYS})
+                known = load_compose_schema()["kinds"]["update"]
+                yield key, node.to_entry({k: given[k] for k in given if k in known})
         if check := service.healthcheck:
             # The command itself is left out, because it can contain a password.
             settings = {k: v for k, v in _read_settings(check).items() if k != "test"}
@@ -380,20 +354,19 @@ class StackTranslator:
             )
         elif name == "on-failure":
             limit = {"max_attempts": int(maximum)} if maximum.isdigit() else {}
-            yield "restart_policy", _make_mapping_entry(node, {"condition": name, **limit})
+            yield "restart_policy", make_entry(node, {"condition": name, **limit})
 
     def translate_networks(self) -> dict[str, YamlEntry]:
         """Return the scenario settings of the networks in use, by name."""
         entries: dict[str, YamlEntry] = {}
         for service in self.stack.services.values():
             for name, given in service.networks.items():
-                if not (
-                    is_node_local_network(self.stack, name)
-                    or sanitize_network_name(name) in entries
-                ):
+                key = sanitize_network_name(name)
+                if key not in entries and not is_node_local_network(self.stack, name):
                     entry = self.stack.resources_by_section["networks"].get(name) or given
-                    settings = dict(self._translate_network(name, entry.value))
-                    entries[sanitize_network_name(name)] = entry.with_value(settings)
+                    entries[key] = entry.with_value(
+                        dict(self._translate_network(name, entry.value))
+                    )
         return entries
 
     def _translate_network(self, name: str, node: YamlNode) -> Iterator[tuple[str, YamlEntry]]:
@@ -431,11 +404,6 @@ def _locate(service: StackService, *path: str) -> YamlNode:
     return service.get_yaml_node_at_path(*path) or service.node
 
 
-def _make_mapping_entry(node: YamlNode, values: Mapping[str, Scalar]) -> YamlEntry:
-    """Convert a dictionary to a mapping entry that has the same file position as `node`."""
-    return node.to_entry(make_node(node, values).value)
-
-
 def _read_settings(node: YamlNode, keeps_zero: str = "") -> dict[str, YamlEntry]:
     """Return the entries of a policy or a health check, within the ranges of a scenario.
 
@@ -467,10 +435,14 @@ def sanitize_network_name(name: str) -> str:
     Invalid characters, such as dots, become hyphens. A reserved name such as `ingress` gets the
     suffix `-net`.
     """
-    plain = (_INVALID_NAME_CHARS_PATTERN.sub("-", name).strip("-_") or "network")[:60]
-    return (
-        f"{plain}-net" if plain in (*NODE_LOCAL_NETWORKS, "ingress", "docker_gwbridge") else plain
-    )
+    plain = sanitize_name(name, "network")[:60]
+    is_reserved = plain in (*NODE_LOCAL_NETWORKS, "ingress", "docker_gwbridge")
+    return f"{plain}-net" if is_reserved else plain
+
+
+def sanitize_name(name: str, default: str) -> str:
+    """Replace the characters that a name in a scenario cannot have."""
+    return re.sub(r"[^a-zA-Z0-9_-]+", "-", name).strip("-_") or default
 
 
 def _combine_subnets(texts: Iterable[str]) -> str | None:

@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from copy import deepcopy
 from dataclasses import dataclass, field, replace
-from typing import Any, cast
+from typing import Any
 
 from netsim.core.grouping import group_by_key
 from netsim.importers.proxies.rules import nest_settings
@@ -66,24 +66,14 @@ def format_single_line_yaml(value: object) -> str:
     The checksums in imported files cover this text, so its quoting must never change.
     """
     if isinstance(value, Mapping):
-        return (
-            "{"
-            + ", ".join(
-                f"{format_single_line_yaml(str(key))}: {format_single_line_yaml(item)}"
-                for key, item in value.items()
-            )
-            + "}"
-        )
+        return "{" + ", ".join(_format_entry(str(key), x) for key, x in value.items()) + "}"
     if isinstance(value, (list, tuple)):
         return "[" + ", ".join(format_single_line_yaml(item) for item in value) + "]"
     if isinstance(value, str):
         number = re.fullmatch(r"[\d.]+(e\d+)?", value) is not None
-        plain = (
-            _UNQUOTED_STRING_PATTERN.fullmatch(value)
-            and value.lower() not in _YAML_KEYWORDS
-            and not number
-        )
-        return value if plain else json.dumps(value, ensure_ascii=False)
+        is_text = value.lower() not in _YAML_KEYWORDS and not number
+        is_plain = is_text and _UNQUOTED_STRING_PATTERN.fullmatch(value)
+        return value if is_plain else json.dumps(value, ensure_ascii=False)
     return json.dumps(value)
 
 
@@ -98,7 +88,6 @@ def format_draft_as_yaml_blocks(
             "". Empty for a standalone scenario.
         env_files: The files with variables for the stack files.
     """
-    comments = draft.measurement_comment_by_path
     files = [file for paths in stacks.values() for file in paths]
     included = {name: paths[0] if len(paths) == 1 else paths for name, paths in stacks.items()}
     name = _derive_scenario_name(files[0]) if "" in stacks else draft.origin.split()[-1]
@@ -107,37 +96,28 @@ def format_draft_as_yaml_blocks(
         origin if files else f"# Imported from {draft.origin}.",
         '# The values that "assumed" lists are estimates. Measure those that matter.',
         *(f"# {remark}." for remark in draft.header_comment_sentences),
-        "netsim: 1",
-        f"name: {format_single_line_yaml(name)}",
     ]
-    if files:
-        head.append(f"stack: {format_single_line_yaml(included.get('', included))}")
-    if env_files:
-        head.append(f"env_file: {format_single_line_yaml(list(env_files))}")
-    head += [f"duration: {draft.duration_s}s", *_format_swarm(draft)]
-    if draft.fabric:
-        head.append(f"fabric: {format_single_line_yaml(draft.fabric)}")
-    if draft.outside:
-        head.append(f"outside: {format_single_line_yaml(draft.outside)}")
-    parts = [
-        YamlBlock("", tuple(head)),
-        _format_section("nodes", draft.nodes, comments, "cores"),
-    ]
+    stack = included.get("", included)
+    duration = f"{draft.duration_s}s"
+    head += _format_keys(netsim=1, name=name, stack=stack, env_file=env_files, duration=duration)
+    head += _format_swarm(draft)
+    head += _format_keys(fabric=draft.fabric, outside=draft.outside)
+    parts = [YamlBlock("", tuple(head)), _format_section("nodes", draft.nodes)]
     for section, entries in (("networks", draft.networks), ("replica_sets", draft.replica_sets)):
         if entries:
-            parts.append(_format_section(section, entries, {}))
+            parts.append(_format_section(section, entries))
     for name in draft.services:
-        lines = list(_format_service(draft, name, comments, is_standalone=not files))
+        lines = list(_format_service(draft, name, is_standalone=not files))
         if lines:
             parts.append(YamlBlock(f"services.{name}", tuple(lines)))
     if draft.external:
-        parts.append(_format_section("external", draft.external, comments, "response_time"))
+        parts.append(_format_section("external", draft.external))
     if draft.queues:
         parts.append(YamlBlock("queues", (f"queues: {format_single_line_yaml(draft.queues)}",)))
     if draft.load:
         # Many YAML tools sort keys, which must not change the order of the workloads in a result.
         workloads = dict(sorted(draft.load.items()))
-        parts.append(_format_section("load", workloads, comments, "rate"))
+        parts.append(_format_section("load", workloads, draft.rate_comments))
     return add_assumed_entries(parts, list_assumed_entries(draft))
 
 
@@ -150,16 +130,16 @@ def add_assumed_entries(blocks: Sequence[YamlBlock], entries: AssumedEntries) ->
 
 def _format_assumed_entries(entries: AssumedEntries) -> Iterator[str]:
     for key, entry in entries.items():
-        yield f"  {format_single_line_yaml(key)}: {format_single_line_yaml(entry)}"
+        yield f"  {_format_entry(key, entry)}"
 
 
 def _format_swarm(draft: ScenarioDraft) -> Iterator[str]:
     if draft.tasks_by_node:
-        yield from _format_section("swarm", draft.swarm, {}).lines
+        yield from _format_section("swarm", draft.swarm).lines
         yield "  tasks:  # As recorded. Remove this to simulate a new deployment."
-        yield from (f"  {x}" for x in _format_section("", draft.tasks_by_node, {}).lines[1:])
-    elif draft.swarm:
-        yield f"swarm: {format_single_line_yaml(draft.swarm)}"
+        yield from (f"  {x}" for x in _format_section("", draft.tasks_by_node).lines[1:])
+    else:
+        yield from _format_keys(swarm=draft.swarm)
 
 
 def _derive_scenario_name(file: str) -> str:
@@ -169,17 +149,23 @@ def _derive_scenario_name(file: str) -> str:
 
 
 def _format_section(
-    section: str, entries: Mapping[str, object], comments: Mapping[str, str], comment_key: str = ""
+    section: str, entries: Mapping[str, object], comments: Mapping[str, str] = {}
 ) -> YamlBlock:
-    """Format a top-level key with a line per entry, which gets the comment of its `comment_key`."""
-    lines = (
-        _append_comment(
-            f"  {format_single_line_yaml(name)}: {format_single_line_yaml(settings)}",
-            comments.get(f"{section}.{name}.{comment_key}"),
-        )
-        for name, settings in entries.items()
-    )
-    return YamlBlock(section, (f"{section}:", *lines))
+    """Format a top-level key with a line for each entry, below the entry's comment."""
+    lines = [f"{section}:"]
+    for name, settings in entries.items():
+        if name in comments:
+            lines.append(f"  # {comments[name]}")
+        lines.append(f"  {_format_entry(name, settings)}")
+    return YamlBlock(section, tuple(lines))
+
+
+def _format_keys(**values: object) -> list[str]:
+    return [_format_entry(key, value) for key, value in values.items() if value]
+
+
+def _format_entry(key: str, value: object) -> str:
+    return f"{format_single_line_yaml(key)}: {format_single_line_yaml(value)}"
 
 
 def _complete_call(
@@ -191,7 +177,7 @@ def _complete_call(
         return call
     settings = nest_settings(upstream.settings) if is_standalone else {}
     # Traces and access logs can give the members of a pool different routes.
-    routes = {str(list(cast(Any, draft.services[n].get("routes", ())))) for n in upstream.members}
+    routes = {str(list(draft.services[n].get("routes", ()))) for n in upstream.members}
     to = call["to"] if "/" in call["to"] or len(routes) > 1 else upstream.to
     return call | settings | call | {"to": to}
 
@@ -208,9 +194,7 @@ def _format_upstream_comments(upstreams: Mapping[str, DraftUpstream]) -> Iterato
             yield f"    #   {keys} ({format_location(*place)})"
 
 
-def _format_service(
-    draft: ScenarioDraft, name: str, comments: Mapping[str, str], *, is_standalone: bool
-) -> Iterator[str]:
+def _format_service(draft: ScenarioDraft, name: str, *, is_standalone: bool) -> Iterator[str]:
     settings: dict[str, Any] = deepcopy(draft.services[name])
     calls = draft.calls.get(name, ())
     if "routes" in settings:  # Their order decides random draws, and many YAML tools sort keys.
@@ -223,34 +207,17 @@ def _format_service(
     yield f"  {format_single_line_yaml(name)}:"
     yield from _format_upstream_comments({} if is_standalone else draft.upstreams.get(name, {}))
     for key, value in settings.items():
-        comment = next(
-            (
-                item
-                for path, item in comments.items()
-                if f"{path}.".startswith(f"services.{name}.{key}.")
-            ),
-            None,
-        )
-        line = f"    {key}: {format_single_line_yaml(value)}"
-        if key == "routes" and comment is None and len(line) > _MAX_LINE_LENGTH:
+        if key == "routes":
             yield from _format_block(key, value, "    ")
         else:
-            yield _append_comment(line, comment)
+            yield f"    {_format_entry(key, value)}"
     if calls:
         yield "    calls:"
         for call in calls:
             text = f"{call.confidence}, {format_location(call.file, call.line)}: {call.evidence}"
-            count = f", count: {call.count}" if call.count > 1 else ""
-            client = f", client: {call.client}" if call.client else ""
-            client += f", hosts: {format_single_line_yaml(list(call.hosts))}" if call.hosts else ""
-            if call.client_options:
-                options = ", ".join(f"{key}: {item}" for key, item in call.client_options.items())
-                client += f", client_options: {{{options}}}"
             target = {"to": call.shared_name or draft.get_target_name(call.to)}
             keys = _complete_call(draft, name, target, is_standalone=is_standalone)
-            keys |= {"connection": call.connection} if call.connection else {}
-            keys |= {"share": f"{call.share:.0%}"} if call.share < 1 else {}
-            entry = f"      - {{{format_single_line_yaml(keys)[1:-1]}{count}{client}}}"
+            entry = f"      - {format_single_line_yaml(keys | call.settings)}"
             yield f"{entry:<{_COMMENT_COLUMN}} # {text}"
 
 
@@ -267,15 +234,6 @@ def _format_block(key: str, value: object, indent: str) -> Iterator[str]:
             yield from _format_block(item, value[item], f"{indent}  ")
         else:
             yield f"{indent}  - {format_single_line_yaml(item)}"
-
-
-def _append_comment(text: str, comment: str | None) -> str:
-    """Add a comment to a YAML line: at the end, or above the line if it is long."""
-    if comment is None:
-        return text
-    if len(text) > _COMMENT_COLUMN:
-        return f"{' ' * (len(text) - len(text.lstrip()))}# {comment}\n{text}"
-    return f"{text:<{_COMMENT_COLUMN}} # {comment}"
 
 
 def join_yaml_blocks(blocks: Sequence[YamlBlock]) -> str:

@@ -157,20 +157,17 @@ def _analyze(
     directory = CallTargetResolver(name_service)
     instances: dict[str, set[str]] = defaultdict(set)
 
-    def iter_spans() -> Iterator[Span]:
-        for span in (span for file in files for span in file.iter_spans()):
-            if (service := name_service(span.service, "")) != span.service:
-                span = span._replace(service=service)
-            if len(instances[service]) < MAX_COUNTED_INSTANCES:
-                instances[service].add(span.instance)
-            if not span.route and span.kind != SpanKind.CLIENT:
-                directory.record_url_path(span)
-            if span.link and not span.parent_id and span.kind == SpanKind.CONSUMER:
-                trace_id, parent_id = span.link
-                yield span._replace(trace_id=trace_id, parent_id=parent_id, kind=SpanKind.LINK)
-            yield span
-
-    for span in iter_spans():
+    for span in (span for file in files for span in file.iter_spans()):
+        if (service := name_service(span.service, "")) != span.service:
+            span = span._replace(service=service)
+        if len(instances[service]) < MAX_COUNTED_INSTANCES:
+            instances[service].add(span.instance)
+        if not span.route and span.kind != SpanKind.CLIENT:
+            directory.record_url_path(span)
+        if span.link and not span.parent_id and span.kind == SpanKind.CONSUMER:
+            trace_id, parent_id = span.link
+            copy = span._replace(trace_id=trace_id, parent_id=parent_id, kind=SpanKind.LINK)
+            spans.add(trace_id, copy)
         spans.add(span.trace_id, span)
     _learn_call_targets_from_sample(spans, directory)
     statistics = TraceStatistics(directory, timer)

@@ -11,8 +11,8 @@ import math
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from netsim.importers.durations import format_seconds
 from netsim.importers.traces.statistics import OutgoingCallStatistics, RouteStatistics, Step
-from netsim.importers.traces.work import format_seconds
 
 #: The largest `count` that the scenario language allows.
 _MAX_CALL_COUNT = 1000

@@ -7,21 +7,22 @@ import io
 import re
 import zlib
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 
-from netsim.core.extras import require_extra
-from netsim.core.text import recode_to_utf8
+from netsim.importers.compressed import (
+    HEAD_BYTES,
+    ZSTD_MAGIC,
+    decompress_zstd,
+    open_decompressed,
+    read_head,
+)
 from netsim.importers.traces.spans import Span
-from netsim.scenario.problems import Problem, ScenarioError
+from netsim.scenario.text_files import raise_scenario_error
 
-_GZIP_MAGIC, _ZSTD_MAGIC = b"\x1f\x8b", b"\x28\xb5\x2f\xfd"
-#: The format is detected from this many bytes at the start of a file.
-_FORMAT_DETECTION_BYTES = 1 << 16
 #: A longer first line is parsed incrementally instead of being loaded as a whole.
 _MAX_LINE_BYTES = 1 << 23
 #: A larger length before a batch is damage. The Collector accepts 4 MiB by default.
@@ -88,8 +89,8 @@ class TraceFile:
     def _iter_records(self) -> Iterator[bytes]:
         """Yield the file's records: lines, batches or list items in JSON or protobuf."""
         try:
-            with _open_decompressed(self.path) as stream:
-                head = stream.peek(_FORMAT_DETECTION_BYTES)
+            with open_decompressed(self.path) as stream:
+                head = stream.peek(HEAD_BYTES)
                 if head[:1] < b"\t":
                     yield from _iter_length_prefixed_batches(stream)
                 elif head.startswith(b"\n") and not _JSON_START_PATTERN.match(head):
@@ -102,20 +103,14 @@ class TraceFile:
             self.is_truncated = True
         except OSError as error:
             text = f"cannot read the file: {(error.strerror or str(error)).lower()}"
-            raise ScenarioError([Problem(str(self.path), 0, 0, "UNREADABLE", "", text)]) from None
+            raise_scenario_error(str(self.path), "UNREADABLE", text)
 
 
 def is_trace_file(path: Path) -> bool:
     """Return whether a file starts like a trace file in a supported format."""
-    try:
-        if not path.is_file():
-            return False
-        with _open_decompressed(path) as stream:
-            head = stream.read(_FORMAT_DETECTION_BYTES)
-    except (OSError, EOFError, zlib.error):
-        return False
+    head = read_head(path)
     is_data = head[:1] < b"\t" or b"\x12" in head or _JSON_START_PATTERN.match(head)
-    return bool(is_data and (_TRACE_KEY_PATTERN.search(head) or head[4:8] == _ZSTD_MAGIC))
+    return bool(is_data and (_TRACE_KEY_PATTERN.search(head) or head[4:8] == ZSTD_MAGIC))
 
 
 def _has_json_lines(path: Path, head: bytes) -> bool:
@@ -127,35 +122,10 @@ def _has_json_lines(path: Path, head: bytes) -> bool:
         return True
     if b"Spans" not in head and _TRACE_KEY_PATTERN.search(head):  # Jaeger or Zipkin.
         return False
-    with _open_decompressed(path) as stream:
+    with open_decompressed(path) as stream:
         first = stream.readline(_MAX_LINE_BYTES)
         is_complete = len(first) < _MAX_LINE_BYTES and first.rstrip().endswith(b"}")
         return is_complete or bool(_NEXT_OTLP_LINE_PATTERN.match(first[-1:] + stream.read(20)))
-
-
-@contextmanager
-def _open_decompressed(path: Path) -> Iterator[Any]:
-    """Open a file for reading bytes. Damaged zstd data raises `EOFError`."""
-    with ExitStack() as stack:
-        stream: Any = stack.enter_context(path.open("rb", _FORMAT_DETECTION_BYTES))
-        magic = stream.peek(8)
-        if magic.startswith(_GZIP_MAGIC):
-            stream = stack.enter_context(gzip.GzipFile(fileobj=stream))
-        elif magic.startswith(_ZSTD_MAGIC):
-            stream = stack.enter_context(_decompress_zstd(stream))
-        yield recode_to_utf8(stream)
-
-
-@contextmanager
-def _decompress_zstd(stream: Any) -> Iterator[Any]:
-    require_extra("traces", "reading zstd files")
-    from zstandard import ZstdDecompressor, ZstdError
-
-    try:
-        reader: Any = ZstdDecompressor().stream_reader(stream, read_across_frames=True)
-        yield io.BufferedReader(reader)
-    except ZstdError:
-        raise EOFError from None
 
 
 def _read_batch(stream: Any, size_bytes: int) -> bytes:
@@ -172,8 +142,8 @@ def _iter_length_prefixed_batches(stream: Any) -> Iterator[bytes]:
     """
     while prefix := stream.read(4):
         batch = _read_batch(stream, int.from_bytes(prefix.ljust(4, b"\xff")))
-        if batch.startswith(_ZSTD_MAGIC):
-            with _decompress_zstd(io.BytesIO(batch)) as inner:
+        if batch.startswith(ZSTD_MAGIC):
+            with decompress_zstd(io.BytesIO(batch)) as inner:
                 batch = inner.read(_MAX_BATCH_BYTES)
         yield batch
 

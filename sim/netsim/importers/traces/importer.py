@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import Any
 
 from netsim.core.messages import Message, MessageRenderer, message
-from netsim.importers.live.importer import ImportedSwarm
 from netsim.importers.stack.assumed_load import compute_request_rate_by_service
 from netsim.importers.stack.call_graph import StackCall
 from netsim.importers.stack.importer import ImportedStack, import_parsed_stack
@@ -193,7 +192,7 @@ class _TraceDraftEditor:
         callee = target.endpoint.service
         if not target.broker:
             return [(caller, callee)]
-        queues: Any = self._draft.queues
+        queues = self._draft.queues
         settings = self._draft.services[callee]
         if "consume" not in settings:
             name = self._app.statistics.queue_names.get(callee, "")
@@ -213,13 +212,13 @@ class _TraceDraftEditor:
             is_consumer = key.service in self._queue_by_consumer
             rates[key.service, self._names[key] if is_consumer else ""] += rate
         load.replace_workloads(self._imported, rates, self._traced)
-        draft.assumptions = [each for each in draft.assumptions if each.path[0] != "load"]
+        draft.remove_assumptions("load")
         if self._load_rps is not None:
             return
         origin = f"{app.trace_count:,} traces in {app.duration_s:.3g} s"
         for name, settings in draft.load.items():
             if app.is_rate_known:
-                draft.measurement_comment_by_path[f"load.{name}.rate"] = f"measured: {origin}"
+                draft.rate_comments[name] = f"measured: {origin}"
             else:
                 reason = f"{origin}, which may be a sample of the requests"
                 draft.record_assumption(f"load.{name}.rate", str(settings["rate"]), reason)
@@ -227,7 +226,7 @@ class _TraceDraftEditor:
     def _replace_routes(self, name: str, keys: Sequence[Endpoint]) -> None:
         draft = self._draft
         settings = self._draft.services[name]
-        draft.remove_comments(f"services.{name}.routes")
+        draft.remove_assumptions(f"services.{name}.routes")
         if name in self._traced:
             draft.remove_calls(name)
         works = self._split_into_cpu_and_io_wait(name, keys)
@@ -249,7 +248,7 @@ class _TraceDraftEditor:
         for name, workers in self._app.worker_counts.items():
             is_applied = self._draft.origin == "traces"
             if is_applied:
-                settings: Any = self._draft.services[name]
+                settings = self._draft.services[name]
                 settings["work"]["workers"] = math.ceil(workers / self._app.instance_counts[name])
             yield message("traces.workers", service=name, workers=workers, is_applied=is_applied)
 
@@ -269,9 +268,7 @@ class _TraceDraftEditor:
         rates = {self._names[key]: self._rates[key] for key in keys}
         mean = work.average_own_time(times, rates)
         rate = sum(rates.values())
-        usages = (
-            imported.usage_by_service_and_node[0] if isinstance(imported, ImportedSwarm) else {}
-        )
+        usages = imported.measured.get("services", {})
         image: Any = imported.services.get(name, {}).get("image", {})
         program = identify_program(image.get("name") or self._app.systems.get(name, ""), name)
         if name in usages and rate and mean.mean_s:
@@ -279,14 +276,14 @@ class _TraceDraftEditor:
                 factor = self._assumed_rates[name] / rate
                 cpu_s = work.rescale_measured_cpu_time(self._draft, name, factor)
             else:
-                cpu_s = work.set_measured_cpu_time(self._draft, name, usages[name].cores, rate)
+                cpu_s = work.set_measured_cpu_time(self._draft, name, usages[name]["cores"], rate)
             cpu_times_s = {key: cpu_s * (own.mean_s / mean.mean_s) for key, own in times.items()}
         else:
             cpu_s = 0.0  # An unknown service without spans is probably not in the swarm.
             if name in self._traced or program.is_stateful or image:
                 cpu_s = work.assume_cpu_time(self._draft, name, program.facts["cost"]["cpu"], mean)
             cpu_times_s = {key: min(cpu_s, own.mean_s) for key, own in times.items()}
-        service_work: Any = settings.get("work", {})
+        service_work = settings.get("work", {})
         service_work.pop("io_wait", None)
         return {
             key: work.build_route_work_settings(own, cpu_times_s[key], cpu_s)
@@ -332,15 +329,12 @@ class _TraceDraftEditor:
     ) -> set[str]:
         """Attach services to an extra network, `traced`, so that the traced calls can connect.
 
-        Args:
-            links: The pairs of services that communicate. Those with no common network are
-                attached.
-            added: The services that only the traces show. All of them are attached.
+        These are the `links` without a common network, and the `added` ones that only traces show.
 
         Returns:
             The names of the attached services.
         """
-        services: Any = self._draft.services
+        services = self._draft.services
         networks = {
             name: settings.get("networks") or self._imported.services.get(name, {}).get("networks")
             for name, settings in services.items()

@@ -10,7 +10,7 @@ from typing import Any
 from netsim.core.units import format_events_per_second
 from netsim.importers.stack.draft import ScenarioDraft
 from netsim.importers.stack.entry_points import pick_public_port
-from netsim.importers.stack.estimates import DEFAULT_CLIENT, DEFAULT_CLIENT_TIMEOUT
+from netsim.importers.stack.estimates import build_workload
 from netsim.importers.stack.importer import ImportedStack
 from netsim.importers.traces.application import TracedApplication
 from netsim.importers.traces.requests import Endpoint
@@ -73,48 +73,32 @@ def replace_workloads(
         traced: The services that have spans.
     """
     draft = imported.draft
-    old = {
-        Target.parse_url(each["to"]).name: each
-        for each in draft.load.values()
-        if each["from"] == "outside"
-    }
+    old = {Target.parse_url(each["to"]).name: each for each in draft.external_load.values()}
     proxy_by_backend = {
         backend: proxy
         for proxy in old.keys() - traced
-        for backend in _list_backends(draft, proxy)
+        for backend in draft.list_callees(proxy)
         if backend not in old
     }
     for proxy in {proxy_by_backend.get(service, "") for service, _ in rates} - {""}:
         draft.services[proxy]["routes"] = {}
         draft.remove_calls(proxy)
     draft.load = {}
+    draft.rate_comments = {}
     for (service, route), rate in rates.items():
         entry = proxy_by_backend.get(service, service)
         name = f"users-of-{service}"[:58]
         if entry != service:
-            routes: Any = draft.services[entry]["routes"]
+            routes = draft.services[entry]["routes"]
             routes[f"/{service}{route}"] = {"calls": [{"to": f"{service}{route}"}]}
             route = f"/{service}{route}"
         if entry not in old:
-            old[entry] = {
-                "from": "outside",
-                "to": f"{entry}:{_get_or_add_published_port(imported, entry)}",
-                "rate": "",
-                "connection": dict(DEFAULT_CLIENT),
-                "timeout": DEFAULT_CLIENT_TIMEOUT,
-            }
+            old[entry] = build_workload(f"{entry}:{_get_or_add_published_port(imported, entry)}", 0)
         name = f"{name}-{len(draft.load) + 1}" if name in draft.load else name
         draft.load["users" if len(rates) == 1 else name] = old[entry] | {
             "to": f"{Target.parse_url(old[entry]['to'])}{route}",
             "rate": format_events_per_second(max(rate, 0.0001)),
         }
-
-
-def _list_backends(draft: ScenarioDraft, proxy: str) -> list[str]:
-    routes: Any = draft.services[proxy].get("routes", {})
-    targets = [call["to"] for route in routes.values() for call in route.get("calls", ())]
-    targets += [call.to for call in draft.calls.get(proxy, ())]
-    return [Target.parse_url(target).name for target in targets]
 
 
 def _get_or_add_published_port(imported: ImportedStack, name: str) -> int:

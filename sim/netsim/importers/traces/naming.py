@@ -12,6 +12,7 @@ from netsim.importers.stack.host_names import (
 )
 from netsim.importers.stack.importer import ImportedStack
 from netsim.importers.stack.programs import identify_service
+from netsim.importers.stack.translate import sanitize_name
 from netsim.importers.traces.callees import ServiceNamer
 from netsim.importers.traces.requests import Endpoint
 from netsim.scenario.programs import identify_program
@@ -35,11 +36,8 @@ def build_service_namer(imported: ImportedStack | None) -> ServiceNamer:
     @lru_cache(maxsize=4096)
     def name_service(given: str, system: str) -> str:
         host = given.lower().removeprefix("tasks.")
-        spellings = (
-            host,
-            _normalize_service_name(host),
-            host.partition("_")[2],
-        )  # The last has no stack name.
+        without_stack_name = host.partition("_")[2]
+        spellings = host, _normalize_service_name(host), without_stack_name
         match = next((aliases[each] for each in spellings if each in aliases), None)
         if match is None and given == system:
             wanted = identify_program(system)
@@ -49,7 +47,7 @@ def build_service_namer(imported: ImportedStack | None) -> ServiceNamer:
             match = same[0] if wanted.is_stateful and len(same) == 1 else None
         if imported is not None and match is not None:
             return imported.names[match]
-        valid = re.sub(r"[^a-zA-Z0-9_-]+", "-", given)[:55].strip("-_") or "unknown"
+        valid = sanitize_name(given[:55], "unknown")
         return f"{valid}-service" if valid in ("outside", "leader", "localhost") else valid
 
     return name_service

@@ -326,11 +326,7 @@ def _measure_request_timing(
 ) -> Visit:
     """Return a traced request's start, end and time spent outside of calls and connection waits.
 
-    Args:
-        request: The request.
-        awaited: The calls that it waited for, each paired with the totals for its kind of call.
-        end_ns: When it ended.
-        is_cut: Whether its caller gave up before the response.
+    `is_cut` says that its caller gave up before the response.
     """
     span = request.span
     caller = request.caller

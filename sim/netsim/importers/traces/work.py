@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from math import isclose
 from typing import Any
 
-from netsim.importers.durations import parse_seconds
+from netsim.importers.durations import build_distribution, format_seconds, parse_seconds
 from netsim.importers.stack.draft import ScenarioDraft
 from netsim.importers.traces.timing import OwnTime
 
@@ -14,17 +14,6 @@ from netsim.importers.traces.timing import OwnTime
 MIN_CV, MAX_CV = 0.05, 3.0
 #: A wait below this fraction of a route's own time is left out.
 MIN_WAIT_FRACTION = 0.01
-
-
-def format_seconds(seconds: float) -> str:
-    """Format a duration for a scenario file with three significant digits, such as `87.7ms`."""
-    if seconds >= 1:
-        unit, factor = "s", 1.0
-    elif seconds >= 1e-3:
-        unit, factor = "ms", 1e3
-    else:
-        unit, factor = "us", 1e6
-    return f"{max(float(f'{seconds * factor:.3g}'), 0.001):g}{unit}"
 
 
 def average_own_time(times: Mapping[str, OwnTime], rates: Mapping[str, float]) -> OwnTime:
@@ -55,17 +44,10 @@ def assume_cpu_time(
         The estimate in seconds.
     """
     low_s, cpu_s = (min(parse_seconds(text), own.mean_s) for text in typical[:2])
-    path = f"services.{name}.work.cpu"
-    draft.remove_comments(path)
-    work: Any = draft.services[name].setdefault("work", {})
-    work["cpu"] = _format_lognormal(cpu_s, own.cv)
     high = format_seconds(own.mean_s)
-    draft.record_assumption(
-        f"{path}.lognormal.mean",
-        format_seconds(cpu_s),
-        f"CPU time within the {high} per request in the traces; the rest is io_wait",
-        (format_seconds(low_s / (2 if low_s == cpu_s else 1)), high),
-    )
+    reason = f"CPU time within the {high} per request in the traces; the rest is io_wait"
+    bounds = format_seconds(low_s / (2 if low_s == cpu_s else 1)), high
+    draft.set_cpu_time(name, _format_lognormal(cpu_s, own.cv), reason, bounds)
     return cpu_s
 
 
@@ -79,7 +61,7 @@ def rescale_measured_cpu_time(draft: ScenarioDraft, name: str, factor: float) ->
     def scale(text: str) -> str:
         return format_seconds(parse_seconds(text) * factor)
 
-    work: Any = draft.services[name]["work"]
+    work = draft.services[name]["work"]
     keys = [key for key in work if key.endswith("cpu") and key != "connect_cpu"]
     for key in keys:
         if isinstance(work[key], str):
@@ -93,21 +75,13 @@ def rescale_measured_cpu_time(draft: ScenarioDraft, name: str, factor: float) ->
         else each
         for each in draft.assumptions
     ]
-    for path, comment in draft.measurement_comment_by_path.items():
-        if path.startswith(f"services.{name}.work.cpu"):
-            draft.measurement_comment_by_path[path] = (
-                f"{comment}, times {factor:.3g} for the number of calls in the traces"
-            )
     return parse_seconds(next(iter(work["cpu"].values()))["mean"])
 
 
 def set_measured_cpu_time(draft: ScenarioDraft, name: str, cpus: float, rate: float) -> float:
     """Set a service's CPU time from its usage at `rate` req/s, and return it in seconds."""
-    path = f"services.{name}.work.cpu.exponential.mean"
-    value = format_seconds(cpus / rate)
-    draft.services[name]["work"] = {"cpu": {"exponential": {"mean": value}}}
     reason = f"{cpus:.3g} CPUs used, divided by {rate:.4g} req/s"
-    draft.record_assumption(path, value, reason, is_fitted=True)
+    draft.set_cpu_time(name, build_distribution(cpus / rate), reason, is_fitted=True)
     return cpus / rate
 
 
@@ -126,5 +100,4 @@ def build_route_work_settings(own: OwnTime, cpu_s: float, service_cpu_s: float) 
 
 
 def _format_lognormal(mean_s: float, cv: float) -> dict[str, Any]:
-    cv = float(f"{min(max(cv, MIN_CV), MAX_CV):.2g}")
-    return {"lognormal": {"mean": format_seconds(mean_s), "cv": cv}}
+    return build_distribution(mean_s, float(f"{min(max(cv, MIN_CV), MAX_CV):.2g}"))
