@@ -19,7 +19,7 @@ def render_page() -> str:
     for name, keys in PRESET_KEYS.items():
         heading = HEADING_BY_MODEL[name]
         link = f"scenario.md#{heading.lower().replace(' ', '-')}"
-        blocks += [f"## {heading}", f"They go beside the [other keys]({link})."]
+        blocks += [f"## {heading}", f"They go next to the [other keys]({link})."]
         blocks.append(format_table(models[name], keys).replace("](#", "](scenario.md#"))
     return "\n\n".join(blocks) + "\n"
 

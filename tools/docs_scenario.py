@@ -316,7 +316,7 @@ fabric:
     ),
 )
 HEADING_BY_MODEL = {model: title for section in SECTIONS for model, title in section.tables.items()}
-#: The keys that describe the inside of one program or library, and have a page of their own.
+#: The keys that describe the inside of one program or library, and have a separate page.
 PRESET_KEYS = {
     "WorkSpec": ("reclaim_at",),
     "CallSpec": (

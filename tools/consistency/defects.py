@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 from tools.consistency.scenarios import Keys
 
-#: Each is a chain of calls behind the service `edge`, with a workload and a network of its own.
+#: Each is a chain of calls behind the service `edge`, with a separate workload and network.
 BRANCHES = ("shop", "blog")
 TIERS = ("web", "api", "store", "db")
 #: The kernel settings of the host profiles that defects use, by file name.

@@ -1,4 +1,4 @@
-"""The check that `netsim compare --fail-on regression` tells harm from noise.
+"""The check that `netsim compare --fail-on regression` separates harm from noise.
 
 Ten healthy deployments, five as scenarios and five as stack files, are each changed in ten harmful
 and ten harmless ways. If the gate passes a harmful change, long explicit runs of the crash, update

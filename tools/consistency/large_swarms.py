@@ -261,7 +261,7 @@ def _add_deployment(swarm: Swarm) -> None:
 
 
 SHAPES = (_build_shop, _build_hosting, _build_chat, _build_pipeline, _build_media)
-#: Each feature with its chance. Few scenarios have events of their own, or a load that varies.
+#: Each feature with its chance. Few scenarios have scheduled events, or a load that varies.
 FEATURES: dict[Callable[[Swarm], None], float] = {
     _add_database: 0.6,
     _add_replica_set: FEATURE_CHANCE,

@@ -152,7 +152,7 @@ def run_checks(
         running[worker.submit(call_with_limit, job.limit_s, run_check, name, case)] = job
 
     with TemporaryDirectory() as root:
-        # A process that dies breaks its pool, so each has a pool of its own.
+        # A process that dies breaks its pool, so each has a separate pool.
         for _ in range(processes):
             start_next(ProcessPool(1))
         while running:

@@ -4,7 +4,7 @@
 #
 #   image, command   The defaults are the preset's first image, and no command.
 #   port             The port on which it listens. Default: 8000.
-#   weight           How many times as often as others it is drawn.
+#   weight           The relative frequency with which it is drawn.
 #   last_arguments   What follows the flags in the command.
 #   flag_suffixes    For an option, the argument that follows its value.
 #   config_flag      The flag that names its configuration file.

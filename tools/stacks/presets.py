@@ -162,7 +162,7 @@ def _find_image(preset: str) -> str:
 
 
 def _needs_files(preset: str) -> bool:
-    """Return whether only a file can tell a program what it forwards to or watches."""
+    """Return whether only a file can configure what a program forwards to or watches."""
     entry = load_catalog()[preset]
     if get_role(preset) == "proxy":
         return "files" in entry and "backend_labels" not in entry

@@ -141,7 +141,7 @@ class CalibratedRow:
 
 @dataclass(frozen=True, slots=True)
 class HostCalibration(HostCosts):
-    """The fitted costs, with each measurement beside its prediction.
+    """The fitted costs, with each measurement and its prediction.
 
     Attributes:
         rows: The measurements.

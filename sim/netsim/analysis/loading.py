@@ -122,7 +122,7 @@ def load_as_written(
 
 
 def find_complete_later_file(files: InputFiles) -> str | None:
-    """Return a file that is merged into an earlier one, although it looks like a stack of its own.
+    """Return a file that is merged into an earlier one, although it looks like a separate stack.
 
     An override file seldom gives every service an image. Errors are left to `load`.
     """

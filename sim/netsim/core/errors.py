@@ -33,7 +33,7 @@ class ResultError(InputFileError):
 
 
 class InternalError(NetsimError, RuntimeError):
-    """netsim has noticed a fault of its own. Commands exit with 1, as for any foreign exception."""
+    """netsim has detected an internal error. Commands exit with 1, as for any foreign exception."""
 
 
 class DerivedScenarioError(InternalError):

@@ -1,6 +1,6 @@
 """Moves large objects that are rarely read again to a temporary file, and back when they are.
 
-An answer keeps the counters of every resource in dozens of runs. Only a later step can tell which
+An answer keeps the counters of every resource in dozens of runs. Only a later step knows which
 of them it needs, so they cannot be dropped.
 """
 

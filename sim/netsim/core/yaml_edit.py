@@ -219,7 +219,7 @@ def _write_beside_anchor(text: str, path: KeyPath, new: Span | None, _: Any) -> 
 
 
 def _write(text: str, path: KeyPath, new: Span | None) -> str:
-    """Write a value. Aliases and merged values on its path first get a copy of their own."""
+    """Write a value. Aliases and merged values on its path are first copied."""
     parent = parse_spans(text)
     for depth, key in enumerate(path):
         rest = path[depth + 1 :]

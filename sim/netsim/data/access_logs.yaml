@@ -8,7 +8,7 @@
 # fields:    TYPE or TYPE UNIT. Types: at, total, backend, queue, read, connect (parts of total),
 #            status, size, request, method, path, flags, and nth (the number of the request on its
 #            connection, counted from 0 or 1). Of several timestamps, the most precise one is used.
-#            The parts of total only tell formats apart, and are not converted.
+#            The parts of total only distinguish formats, and are not converted.
 #            upstream is where the request went: the `name` of a backend, or the requested `host`.
 #            serial is the program's count of all requests, whose gaps show what was not logged.
 # filter:    regex for a directive of the proxy that keeps some requests out of the log

@@ -30,7 +30,7 @@ delays:
 #
 #   cost:          free (a setting, the default), resources (more of the nodes is used) or hardware.
 #   side_effects:  The codes of messages that are shown with it. They get its parameters.
-#   manual:        What must be changed by hand, if no stack file or scenario can do it:
+#   manual:        What must be changed manually, if no stack file or scenario can do it:
 #                  application, clients, hosts or data.
 #   is_workaround: It hides the cause instead of removing it, or needs new application code.
 changes:

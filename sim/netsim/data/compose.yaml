@@ -154,7 +154,7 @@ min_resources:
   memory: {value: 4194304, unit: B, source: "SwarmKit manager/controlapi/service.go validateResources", confidence: high}
 
 # The key of a stack file for each field of a service spec, including those of its task and its
-# container. A second word names a conversion, or a further table. With "!", zero is a value of its own.
+# container. A second word names a conversion, or a further table. With "!", zero differs from unset.
 # Source: docker/cli 28.2.2, cli/compose/convert/service.go.
 spec_fields:
   service:

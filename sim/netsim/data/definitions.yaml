@@ -438,11 +438,11 @@ phase:
 slowdown:
   slowdown.busy_zone:
     meaning: >-
-      A group's nodes in one zone use at least 20% CPU, and 1.15 times as much as its other nodes. `reason` is `spread`
+      A group's nodes in one zone use at least 20% CPU, and 1.15x that of its other nodes. `reason` is `spread`
       (a spread preference over zones of unequal size), `tasks` or `work`. `share` is their CPU utilization.
   slowdown.busy_group:
     meaning: >-
-      A group's nodes use at least 20% CPU, and 1.5 times as much as the other nodes with tasks. `reason` is
+      A group's nodes use at least 20% CPU, and 1.5x that of the other nodes with tasks. `reason` is
       `constraints`, `cores` or `work`. `share` is their CPU utilization.
   slowdown.syn_retransmitted:
     meaning: >-

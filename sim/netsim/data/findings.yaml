@@ -7,7 +7,7 @@
 #   needs_other_node  It is left out if the given nodes leave its services only one.
 #   severity  error, warning (the default) or note. An exceeded hard limit is always an error.
 #   harm      Its place in the order of harm; see `netsim.core.harm_levels`. Default: none.
-#   rests_on  Any of nodes, load and cpu. It is left out while one of them is only assumed.
+#   requires  Any of nodes, load and cpu. It is left out while one of them is only assumed.
 #   stands_in_for  Another code. This one is reported only while that one is left out.
 #   why       What happens, and when.
 #   fix       What to do. It is used for findings that have no more specific fix.
@@ -17,10 +17,10 @@
 
 # The values of the codes of a group that give none.
 defaults:
-  limit: {harm: lasting_outage, rests_on: [load]}
-  risk: {harm: lost_reserve, rests_on: [nodes]}
-  known_issue: {harm: brief_outage, rests_on: [nodes]}
-  simulation: {rests_on: [load]}
+  limit: {harm: lasting_outage, requires: [load]}
+  risk: {harm: lost_reserve, requires: [nodes]}
+  known_issue: {harm: brief_outage, requires: [nodes]}
+  simulation: {requires: [load]}
   not_modeled: {severity: note}
 
 stack:
@@ -404,7 +404,7 @@ scenario:
   failing-call:
     title: A call usually fails
     harm: lasting_outage
-    rests_on: [load, cpu]
+    requires: [load, cpu]
     quotes_repeats: true
     why: At least half of the calls from one service to another fail while all nodes are up. If the call is optional, requests succeed without it, and may even get faster.
     fix: Check the call's timeout and the capacity of the called service. To fail the run, add a threshold such as `calls.web.recs.errors < 1%`.
@@ -420,14 +420,14 @@ scenario:
 limit:
   engine_defect:
     title: Incompatible Docker Engine releases
-    rests_on: []
+    requires: []
     harm: cannot_serve
     severity: error
     why: The nodes run two releases between which some traffic is lost, although all nodes are Ready. netsim simulates the loss. The finding `engine-mixed-ipsec` describes the releases.
     fix: Run one release on all nodes.
   blocked:
     title: Traffic is blocked
-    rests_on: []
+    requires: []
     harm: cannot_serve
     severity: error
     why: >-
@@ -436,14 +436,14 @@ limit:
     fix: Change the setting that the message names.
   assumed-public-addresses:
     title: No NAT gateway is simulated
-    rests_on: []
+    requires: []
     harm: none
     severity: note
     why: Cloud machines often reach the internet through a NAT gateway or load balancer, which has fewer ports than a node and forgets idle connections.
     fix: "Set outside.nat_gateway, or mark the external services in your own network with private: true."
   needs-esp:
     title: Encrypted overlay needs ESP
-    rests_on: []
+    requires: []
     harm: none
     severity: note
     why: >-
@@ -452,7 +452,7 @@ limit:
     fix: Allow IP protocol 50 between the nodes. `netsim check` lists everything that must be open.
   unreachable-tasks:
     title: Some tasks are unreachable
-    rests_on: []
+    requires: []
     harm: cannot_serve
     severity: error
     why: >-
@@ -462,24 +462,24 @@ limit:
     fix: Allow the ports that `netsim check` lists, and fix any `blocked` or `engine_defect` finding.
   addresses:
     title: Subnet runs out of IP addresses
-    rests_on: []
+    requires: []
     why: Each task, each VIP and each node's load balancer takes an address. A /24 network has 254, and a task without one never starts.
     fix: Give the network a larger subnet.
   arp:
     title: ARP broadcasts overflow the backlog
-    rests_on: [nodes]
+    requires: [nodes]
     why: A bridge copies each ARP request to all of its ports. Copies beyond net.core.netdev_max_backlog are dropped, so some containers become unreachable.
     fix: Raise net.core.netdev_max_backlog, or split the network.
   bridge-mtu:
     title: Bridge has a larger MTU than the node
-    rests_on: []
+    requires: []
     why: >-
       Docker gives docker0, docker_gwbridge and other bridges 1,500 bytes, whatever the NIC has. Containers then ask their peers
       for packets that cannot reach the node. If the ICMP errors about them are lost, connections open and large responses hang.
     fix: Set "mtu" in daemon.json for docker0, and com.docker.network.driver.mtu for each other bridge, to the MTU of the node.
   bridge-ports:
     title: Bridge runs out of ports
-    rests_on: []
+    requires: []
     why: A Linux bridge has at most 1,023 ports, and each container on the node takes one.
     fix: Spread the tasks over more nodes.
   client-ports:
@@ -504,24 +504,24 @@ limit:
     fix: Use keep-alive connections, cache DNS answers, or spread the callers over more nodes.
   dns-answer:
     title: Tasks do not fit into a proxy's DNS answer
-    rests_on: []
+    requires: []
     harm: cannot_serve
     why: HAProxy discards a truncated answer, and so loses all tasks of the service. Its default of 512 bytes holds about 30 addresses.
     fix: Set `accepted_payload_size 8192` in the `resolvers` section.
   separate-brokers:
     title: The tasks of a broker do not share their queues
-    rests_on: []
+    requires: []
     harm: cannot_serve
     why: Swarm starts copies of a Redis or a RabbitMQ, but each has its own queues. Publishers and consumers connect to different ones, so jobs and their results go missing.
     fix: "Run one task. If the tasks do replicate, set `storage: replicated`."
   message-size:
     title: Proxy rejects large messages
-    rests_on: []
+    requires: []
     why: nginx answers a request of more than 1 MiB with status 413, unless `client_max_body_size` allows it. Caddy and Traefik have such limits only if they are configured.
     fix: Raise the limit in the proxy's configuration.
   dynamic-ports:
     title: Swarm runs out of automatic ports
-    rests_on: []
+    requires: []
     why: Swarm assigns a port from 30000 to 32767 to each published port that has no number.
     fix: Give the published ports explicit numbers.
   external-rate:
@@ -546,12 +546,12 @@ limit:
     fix: Reuse connections, keep the pools small, or spread the containers over more nodes.
   memory.limit:
     title: Task exceeds its memory limit
-    rests_on: []
+    requires: []
     why: The kernel kills a task that uses more memory than its limit (exit code 137), and Swarm restarts it.
     fix: Raise resources.limits.memory.
   distant-managers:
     title: Managers are far apart
-    rests_on: [nodes]
+    requires: [nodes]
     harm: brief_outage
     why: >-
       The managers make one write at a time, and each takes at least two round trips when several are waiting. Replacing or updating
@@ -559,32 +559,32 @@ limit:
     fix: Keep a majority of the managers close together, and run only workers at distant sites.
   manager.cores:
     title: Managers have too few CPUs
-    rests_on: [nodes]
+    requires: [nodes]
     why: A new leader loads all tasks and registers all nodes. Nodes that it does not get to in time are marked as down, and their tasks are replaced.
     fix: Give the managers more CPUs, or raise swarm.dispatcher_heartbeat.
   manager.memory:
     title: Managers have too little memory
-    rests_on: [nodes]
+    requires: [nodes]
     why: Each manager holds all nodes and tasks in memory. If they do not fit, the kernel kills dockerd. The simulation does not show that kill.
     fix: Give the managers more memory.
   memory.node:
     title: Node runs out of memory
-    rests_on: [nodes]
+    requires: [nodes]
     why: The scheduler counts only reservations, so the tasks on a node can use more memory than it has. The kernel then kills the largest process.
     fix: Add memory or nodes, and set memory reservations.
   memory.proxy:
     title: docker-proxy uses up the node's memory
-    rests_on: [nodes]
+    requires: [nodes]
     why: dockerd starts docker-proxy processes for each published host port, also for each port of a range. A thousand ports take more than 1 GiB.
     fix: 'Put the container on the host network, or set "userland-proxy": false in daemon.json.'
   mtu:
     title: Packets exceed the MTU
-    rests_on: []
+    requires: []
     why: VXLAN and encryption add headers. If full-size packets no longer fit the physical network, small requests work and large responses hang.
     fix: Lower the MTU of the overlay network.
   neighbors:
     title: Neighbor table fills up
-    rests_on: [nodes]
+    requires: [nodes]
     why: Each container keeps a neighbor (ARP) entry for each peer that it talks to, and a node for each remote container on its overlays. All network namespaces of a node share one table, and the kernel cannot add entries beyond gc_thresh3.
     fix: Raise net.ipv4.neigh.default.gc_thresh3, or attach fewer tasks to the network.
   nic.packets:
@@ -597,24 +597,24 @@ limit:
     fix: Raise ulimits.nofile for the service.
   passthru:
     title: Macvlan passthru allows one container
-    rests_on: []
+    requires: []
     harm: cannot_serve
     why: In passthru mode, one container takes over the parent interface.
     fix: Run one container per node, or use macvlan bridge mode.
   published-port:
     title: Port is published twice
-    rests_on: []
+    requires: []
     harm: cannot_serve
     why: Only one service or container can publish a port on a node.
     fix: Publish a different port.
   published-ports:
     title: Node runs out of published ports
-    rests_on: []
+    requires: []
     why: A node has 65,535 ports for each protocol.
     fix: Publish fewer ports, for example behind a reverse proxy.
   reserved-port:
     title: Port is reserved by Docker
-    rests_on: []
+    requires: []
     harm: cannot_serve
     why: The swarm uses port 2377 for management, 7946 for gossip and 4789 for VXLAN.
     fix: Publish a different port.
@@ -626,12 +626,12 @@ limit:
 risk:
   proxy-slots:
     title: Proxy has fewer slots than tasks
-    rests_on: []
+    requires: []
     why: HAProxy sends requests to only as many tasks as its `server-template` has slots. netsim simulates all tasks, so a run is inconclusive if those in the slots would be too busy.
     fix: Raise the number in `server-template`.
   startup-unhealthy:
     title: Health check kills starting tasks
-    rests_on: []
+    requires: []
     harm: lasting_outage
     why: >-
       Failed health checks count once start_period is over. If a task is still starting after the last retry, Swarm replaces it
@@ -641,7 +641,7 @@ risk:
   restart-attempts:
     title: Stays down after max_attempts restarts
     short: "{} can stay down after max_attempts restarts: remove that limit"
-    rests_on: []
+    requires: []
     harm: lasting_outage
     why: Swarm counts each drain and each lost node toward max_attempts. A replica without attempts left stays down until the service is updated.
     fix: Remove restart_policy.max_attempts, or allow several attempts within a window.
@@ -649,7 +649,7 @@ risk:
   start-needs-service:
     title: Stays down if it starts before a service that it needs
     short: "{} can stay down if it starts before a service that it needs"
-    rests_on: []
+    requires: []
     harm: lasting_outage
     quotes_repeats: true
     why: >-
@@ -660,7 +660,7 @@ risk:
   check-needs-service:
     title: Health check asks another service
     short: "{} is stopped while another service is away: use a local health check"
-    rests_on: []
+    requires: []
     harm: brief_outage
     quotes_repeats: true
     why: >-
@@ -671,7 +671,7 @@ risk:
   request-limit-exits:
     title: A limit of requests ends the container
     short: "{} exits after its limit of requests: remove that limit"
-    rests_on: []
+    requires: []
     harm: lasting_outage
     quotes_repeats: true
     why: >-
@@ -682,14 +682,14 @@ risk:
   crash-loop:
     title: Service is in a crash loop
     short: "{} is in a crash loop"
-    rests_on: []
+    requires: []
     harm: cannot_serve
     why: Its tasks exit before they serve a request, and Swarm keeps replacing them. The rows of the failure matrix do not wait for such a service to recover.
     fix: Correct the image, or scale the service to 0.
   unhealthy-not-replaced:
     title: Unhealthy task may not be replaced
     short: "If unhealthy, {} may stay down: use condition any"
-    rests_on: []
+    requires: []
     harm: lasting_outage
     why: >-
       Swarm stops a task that fails its health check, and then looks only at its exit code. A server that shuts down gracefully
@@ -700,11 +700,11 @@ risk:
   update-ignores-failures:
     title: A broken release can stop all tasks
     short: "A broken release can stop all tasks of {}"
-    rests_on: []
+    requires: []
     harm: lasting_outage
     why: >-
       A start-first update leaves the old task running if the new one fails its health check, and Swarm restarts the new one
-      beside it. If failures do not stop the update, it completes and then runs again. This time it finds a task of the new
+      in parallel. If failures do not stop the update, it completes and then runs again. This time it finds a task of the new
       release in each slot, keeps that, and stops the old one.
     fix: Set update_config.failure_action to rollback or pause, with a max_failure_ratio below 1.
     proposals: [rollback]
@@ -719,20 +719,20 @@ risk:
     proposals: [stop_first]
   addresses.update:
     title: Update runs out of IP addresses
-    rests_on: []
+    requires: []
     harm: lasting_outage
     why: During a start-first update, each new task needs an address while the old task still has one.
     fix: Give the network a larger subnet.
     proposals: [subnet]
   addresses.scale:
     title: Scaling runs out of IP addresses
-    rests_on: []
+    requires: []
     harm: lasting_outage
     why: The tasks that an operation or the autoscaler adds need more addresses than the subnet has left.
     fix: Give the network a larger subnet.
   addresses.lost:
     title: Faults exhaust the IP addresses
-    rests_on: []
+    requires: []
     harm: lasting_outage
     why: Tasks on a failed node keep their addresses, so their replacements need new ones.
     fix: Give the network a larger subnet.
@@ -743,15 +743,15 @@ risk:
     fix: Attach fewer tasks to the overlay networks.
   path-mtu:
     title: Routing mesh depends on ICMP
-    rests_on: []
+    requires: []
     harm: lasting_outage
     why: >-
-      The MTU between the nodes is too small for the ingress network, as is usual on a VPN. The entry node tells each external client
+      The MTU between the nodes is too small for the ingress network, as is usual on a VPN. The entry node notifies each external client
       by ICMP. If a firewall drops that, small requests work and large ones hang. Older kernels do not send a valid error at all.
     fix: Recreate the ingress network with com.docker.network.driver.mtu set to the MTU between the nodes.
   subnet-overlap:
     title: Subnets overlap
-    rests_on: []
+    requires: []
     harm: lasting_outage
     why: >-
       Docker assigns subnets in order, starting with docker0, ingress and docker_gwbridge, and never moves one. It accepts an
@@ -760,7 +760,7 @@ risk:
     fix: Give the network a free subnet, or move the swarm's address pool away from the bridges of the nodes.
   placement-not-kept:
     title: Listed placement is not used
-    rests_on: []
+    requires: []
     why: Tasks start where `swarm.tasks` says only if it lists exactly the scenario's nodes, and each node can run its tasks.
     fix: Correct `swarm.tasks`, or remove it to simulate a new deployment.
   placement-order:
@@ -806,17 +806,17 @@ risk:
     fix: Add spines, use faster uplinks, or put fewer nodes in the rack.
   uneven-balancing:
     title: Some tasks receive no traffic
-    rests_on: [load]
+    requires: [load]
     why: IPVS balances connections, not requests, and round robin tends to start at the same tasks on every node. A few keep-alive connections reach only the first tasks, and a gRPC channel reaches only one.
     fix: Use more connections, reconnect regularly, or let the client balance over the tasks.
   aligned-round-robin:
     title: Nodes send their connections to the same tasks
-    rests_on: [load]
+    requires: [load]
     why: After an update, every node's IPVS starts at the head of the same list of tasks. The nodes stay aligned if connections are never replaced or only after a number of requests, or if a load balancer gives each node the same number.
     fix: Give each node at least as many connections as there are tasks, or use DNS round robin.
   idle-race:
     title: A server closes idle connections before its caller does
-    rests_on: []
+    requires: []
     harm: none
     why: A request that crosses the server's FIN gets a reset. Many clients repeat a GET, but a POST fails, and a proxy answers it with status 502.
     fix: Make the server's keep-alive timeout (`work.keepalive_timeout`) longer than the caller's idle timeout (`connection.idle`).
@@ -852,7 +852,7 @@ risk:
     fix: Run at least three members that hold data and vote, and place the members and the voters on different nodes.
   single-point.copies:
     title: Replica set has no member to spare
-    rests_on: []
+    requires: []
     harm: lasting_outage
     why: A request needs every member that holds its data. That is so for majority writes with an arbiter, a classic queue, and a shard without a replica.
     fix: Keep the data on one more member, or let fewer members confirm a request.
@@ -904,7 +904,7 @@ risk:
 known_issue:
   newer-engine:
     title: Newer Docker Engine release
-    rests_on: []
+    requires: []
     harm: none
     severity: note
     why: The release is newer than those that netsim knows, so it is simulated as the newest known one.
@@ -933,7 +933,7 @@ known_issue:
 simulation:
   interrupted:
     title: Simulation was interrupted
-    rests_on: []
+    requires: []
     messages: [run_warning.interrupted, run_warning.advice_interrupted]
     why: The result covers only the work that had finished.
     fix: Run the scenario again.
@@ -969,7 +969,7 @@ simulation:
     fix: Make clients reconnect and retry, and close idle connections within 900 s.
   scheduler-plugin:
     title: IPVS scheduler plug-in has a problem
-    rests_on: []
+    requires: []
     messages: [run_warning.scheduler_interpreted, run_warning.scheduler_failed]
     why: A third-party scheduler could not be compiled, or raised an exception.
     fix: Check the scheduler against the rules in docs/python.md.

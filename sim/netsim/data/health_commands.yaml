@@ -13,7 +13,7 @@ calls_service:
     - pg_isready|psql|mysql|mysqladmin|mariadb|mariadb-admin|mongo|mongosh|cqlsh|sqlcmd|clickhouse-client
     - redis-cli|valkey-cli|keydb-cli|etcdctl|rabbitmqctl|rabbitmq-diagnostics
     - https?://\S+
-    # A request that is written to a socket by hand.
+    # A request that is written directly to a socket.
     - (?:GET|HEAD) /\S*
     - (?:echo|printf) [^|;&]*\|\s*(?:nc|ncat|socat)
 own_address:

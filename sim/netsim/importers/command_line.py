@@ -105,7 +105,7 @@ class CommandLine:
     def _replaces_program(self, runtime: str, default: Program) -> bool:
         """Return whether a command that names only a runtime starts something else than `default`.
 
-        It may start a program of the image that has no command of its own, or that it names.
+        It may start a program of the image that has no known command, or that it names.
         """
         if not default.name:
             return True

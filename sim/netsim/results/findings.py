@@ -41,7 +41,7 @@ _SCENARIO_SECTIONS_KEYED_BY_NAME = (
     "hypervisors",
     "replica_sets",
 )
-#: From this round trip between managers on, a real swarm took four times as long to scale.
+#: From this round trip between managers on, a real swarm scaled 4x slower.
 MIN_DISTANT_ROUND_TRIP_S = 0.1
 
 
@@ -107,7 +107,7 @@ def _iter_final(metrics: RunMetrics) -> Iterator[Finding]:
 
 def _is_limit_known(limit: Limit, unknowns: Collection[Unknown]) -> bool:
     """Return whether a limit is a problem. How near the load comes to one depends on all inputs."""
-    is_guess = unknowns and "load" in get_finding_kind(limit.id).rests_on
+    is_guess = unknowns and "load" in get_finding_kind(limit.id).requires
     return limit.status == "exceeded" or (limit.status != "ok" and not is_guess)
 
 

@@ -72,10 +72,10 @@ class FindingKind(NamedTuple):
         messages: For a simulation warning, the codes of the messages that the engines emit.
         quotes_repeats: Whether merged findings keep their own texts, because each has other facts.
         harm: What it does to the users.
-        rests_on: The inputs without which netsim cannot know of it.
+        requires: The inputs without which netsim cannot know of it.
         needs_other_node: Whether it can happen only if a task can run on more than one node.
         short: The harm and its condition in a few words. `{}` stands for the subjects.
-        stands_in_for: A code that says it better, once the inputs on which that rests are known.
+        stands_in_for: A code that says it better, once its required inputs are known.
         qualifies_verdict: Whether the verdict names such a setting if it is on the request path.
         blocks_pass: Whether the simulation lacks a part of the input, so that nothing may pass.
         proposals: The changes that `fix` describes, which are simulated for an event on its path.
@@ -89,7 +89,7 @@ class FindingKind(NamedTuple):
     messages: Sequence[str] = ()
     quotes_repeats: bool = False
     harm: HarmLevel = HarmLevel.NONE
-    rests_on: Sequence[Unknown] = ()
+    requires: Sequence[Unknown] = ()
     needs_other_node: bool = False
     short: str = ""
     stands_in_for: str | None = None
@@ -101,7 +101,7 @@ class FindingKind(NamedTuple):
         """Return whether such a finding is reported while these inputs are only assumed."""
         if self.stands_in_for:
             return not get_finding_kind(self.stands_in_for).applies(unknowns)
-        return not any(each in unknowns for each in self.rests_on)
+        return not any(each in unknowns for each in self.requires)
 
 
 @cache
@@ -126,7 +126,7 @@ def _describe_engine_defect(defect: EngineDefect) -> FindingKind:
     why = f"In some Docker Engine releases ({ranges}), {defect.effect}."
     fix = f"Use a release with the fix. Source in moby/moby: {defect.source}."
     kind = FindingKind("known_issue", defect.title, why, fix, defect.severity)
-    return kind._replace(harm=HarmLevel.BRIEF_OUTAGE, rests_on=("nodes",))
+    return kind._replace(harm=HarmLevel.BRIEF_OUTAGE, requires=("nodes",))
 
 
 def get_finding_kind(code: str) -> FindingKind:

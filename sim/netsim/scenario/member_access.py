@@ -36,7 +36,7 @@ class MemberAccess(NamedTuple):
 
     @property
     def follows_primary(self) -> bool:
-        """Whether the client is told the primary's address, instead of trying the members."""
+        """Whether the client discovers the primary's address, instead of trying the members."""
         return self.choice in ("primary", _SENTINEL)
 
 

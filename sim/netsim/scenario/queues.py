@@ -133,7 +133,7 @@ def recommend_job_safety_options(
     """Recommend job library options that reduce job loss or delay when a queue consumer dies.
 
     Returns:
-        The `software_options` to set on the service `consumer`, and a message that tells the user
+        The `software_options` to set on the service `consumer`, and a message that says
         how to set them. The message is None if no option would help.
     """
     spec = scenario.services[consumer]

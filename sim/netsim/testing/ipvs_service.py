@@ -38,7 +38,7 @@ SCHEDULER_DATA_OFFSET = FirstPacket.WIDTH + Row.WIDTH
 class SchedulerHarness:
     """One simulated IPVS virtual service, for testing a scheduler from Python.
 
-    The caller identifies each backend by a number of its own choice.
+    The caller identifies each backend by an arbitrary number.
     """
 
     def __init__(self, scheduler: str, max_backends: int, flags: int = 0) -> None:

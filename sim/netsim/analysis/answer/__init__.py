@@ -13,7 +13,7 @@
 | `possible_problems` |               | A recommendation for the worst | Several                  |
 
 Both kinds of problem go through the loop in `recommendations`.
-A step whose `rests_on` names an input that is only assumed is left out.
+A step whose `requires` names an input that is only assumed is left out.
 
 Start with `plan`, which selects the steps and runs them. Each step is a module with a `Step`, and
 adds its part to the `Answer` in `state`. `verdict_summary`, `capacity_summary` and `curve` turn

@@ -82,5 +82,5 @@ CAPACITY_RANGE = Step(
     is_needed=lambda answer: bool(answer.limits),
     estimate_work_s=_estimate_work_s,
     run=_run,
-    rests_on=("cpu",),
+    requires=("cpu",),
 )

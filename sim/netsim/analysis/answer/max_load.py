@@ -126,5 +126,5 @@ MAX_LOAD = Step(
     estimate_work_s=_estimate_work_s,
     run=_run,
     always_starts=True,
-    rests_on=("cpu",),
+    requires=("cpu",),
 )

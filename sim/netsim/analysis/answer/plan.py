@@ -64,7 +64,7 @@ def select_steps(
     Args:
         effort: The value of `--effort`.
         failure_matrix: True for `--failure-matrix`, and False for `--no-failure-matrix`.
-        unknowns: The inputs that are only assumed. No step that rests on one of them runs.
+        unknowns: The inputs that are only assumed. No step that requires one of them runs.
         tries_changes: Whether to simulate changes and other values, for the recommendations.
     """
     wanted = set(STEPS)
@@ -76,7 +76,7 @@ def select_steps(
         wanted |= set(MATRIX_STEPS)
     if failure_matrix is False:
         wanted -= set(MATRIX_STEPS)
-    return [step for step in STEPS if step in wanted and set(step.rests_on).isdisjoint(unknowns)]
+    return [step for step in STEPS if step in wanted and set(step.requires).isdisjoint(unknowns)]
 
 
 def simulate_matrix(runner: Runner, original: Evidence) -> Summary:

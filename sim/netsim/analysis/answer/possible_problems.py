@@ -180,5 +180,5 @@ POSSIBLE_PROBLEMS = Step(
     estimate_work_s=lambda answer: USUAL_TRIALS * estimate_trial_work_s(answer),
     run=_run,
     always_starts=True,
-    rests_on=("load",),
+    requires=("load",),
 )

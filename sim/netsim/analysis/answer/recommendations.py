@@ -2,7 +2,7 @@
 
 `quick` gives a failed verdict one recommendation, and then treats the two worst causes, the worst
 update, and harm to jobs and sessions. The searches after the first share a few seconds, unless a
-row fails ten times as many requests. `full` gives a failed verdict up to four.
+row has 10x the failed requests. `full` gives a failed verdict up to four.
 """
 
 from __future__ import annotations

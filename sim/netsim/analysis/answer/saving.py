@@ -93,5 +93,5 @@ SAVING = Step(
     is_needed=_is_needed,
     estimate_work_s=_estimate_work_s,
     run=_run,
-    rests_on=("load",),
+    requires=("load",),
 )

@@ -24,7 +24,7 @@ class Step:
         run: Simulates, and adds the part to the answer.
         always_starts: Whether it starts even if its work exceeds what is left of the budget. Such a
             step is either required, or leaves out by itself the runs that do not fit.
-        rests_on: The inputs without which its part would be a guess. It is then left out.
+        requires: The inputs without which its part would be a guess. It is then left out.
     """
 
     name: StepName
@@ -33,4 +33,4 @@ class Step:
     estimate_work_s: Callable[[Answer], float]
     run: Callable[[Answer], None]
     always_starts: bool = False
-    rests_on: tuple[Unknown, ...] = ()
+    requires: tuple[Unknown, ...] = ()

@@ -151,7 +151,7 @@ def _judge_current_load(
     if has_only_users_without_think_time(scenario):
         return {"load_status": "ok", "notes": (_explain_lack_of_think_time(summary, trial),)}
     if scenario.has_task_changes or list_unhealthy_services(original.records):
-        return {}  # Only runs without these events can tell.
+        return {}  # Only runs without these events can decide.
     no_fault = replace(original.experiment, event="none", scope="load")
     worst = find_worst([judge_as(no_fault, original), *select_peaks(verdict)])
     if any(check.text != USERS_CAPACITY_CHECK for check in worst.missed):

@@ -113,7 +113,7 @@ class FixChange(AnalysisModel):
         cost: "free" (a setting), "resources" (of the existing nodes) or "hardware".
         goal: The goal for which it was added.
         set: The same change as values for `--set`, by path.
-        assumptions: The paths of the assumed inputs that it rests on.
+        assumptions: The paths of the assumed inputs that it depends on.
     """
 
     title: Message

@@ -309,7 +309,7 @@ def entry_point(function: _FunctionT) -> _FunctionT:
 def hot(function: _FunctionT) -> _FunctionT:
     """Mark an entry point in which runs spend time, so that it is optimized with all that it calls.
 
-    Other entry points compile about ten times as fast, and run about half as fast. Apply it below
+    Other entry points compile about 10x faster, and run about 2x slower. Apply it below
     `@entry_point`, or to the function of a `LazilyCompiledFunction`.
     """
     function.is_hot = True  # type: ignore[attr-defined]

@@ -20,7 +20,7 @@ INTRINSIC_EMITTER_BY_FUNCTION: dict[Any, IntrinsicEmitter] = {}
 
 
 def register_intrinsic(*functions: Any) -> Callable[[IntrinsicEmitter], IntrinsicEmitter]:
-    """Return a decorator that tells the compiler how to translate calls of `functions`.
+    """Return a decorator that registers how the compiler translates calls of `functions`.
 
     The decorated function emits the LLVM instructions that take the place of each such call.
     """

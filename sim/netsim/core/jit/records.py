@@ -64,7 +64,7 @@ _CTYPE_BY_SIZE_BYTES: dict[int, Any] = {1: ctypes.c_int8, 4: ctypes.c_int32, 8: 
 
 
 class DistinctInt(int):
-    """Base class of integer types that only mypy tells apart, such as the IDs of two tables.
+    """Base class of integer types that only mypy distinguishes, such as the IDs of two tables.
 
     Calling such a type is the same as calling `int`. Unlike with `NewType`, adding an offset keeps
     the type.

@@ -1,6 +1,6 @@
 """Tiered compilation: a first run starts on baseline code while another process optimizes it.
 
-Optimizing the event loop takes about 15 times as long as compiling it plainly, and doubles its
+Optimizing the event loop is about 15x slower than compiling it plainly, and doubles its
 speed. Both versions give the same results, so `adopt_optimized_code` can change over at any call.
 Worker processes find either version in the code cache.
 """
@@ -19,7 +19,7 @@ from netsim.core.jit import compiled
 from netsim.core.jit.backend import load_llvm
 from netsim.core.jit.compiled import COMPILER_LOCK, CompileJob
 
-#: LLVM takes about this many times as long to optimize IR as we take to generate it.
+#: The approximate ratio of LLVM's time to optimize IR to our time to generate it.
 LLVM_TO_CODEGEN_TIME_RATIO = 25
 #: The end of the optimizer is polled, because on Windows Ctrl-C cannot interrupt `Thread.join`.
 POLL_INTERVAL_S = 0.1

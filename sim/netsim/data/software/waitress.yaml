@@ -21,7 +21,7 @@ work.on_disconnect:
   source: "measured: it notices a closed connection only with --channel-request-lookahead"
 work.queue:
   formula: "[connection_limit - 2 - threads, 0] | max"
-  source: "measured: it accepts connections up to its limit, which includes two sockets of its own"
+  source: "measured: it accepts connections up to its limit, which includes two internal sockets"
 work.keepalive_timeout:
   formula: channel_timeout ~ 's'
   source: "measured: it closes a connection at its next cleanup, which is up to 30 s later"
@@ -51,7 +51,7 @@ options:
 work.workers:
   formula: "[threads, [connection_limit | default(100) - 2, 1] | max] | min"
   source: >-
-    measured: it accepts no connection beyond its limit, which includes two sockets of its own
+    measured: it accepts no connection beyond its limit, which includes two internal sockets
 work.threads:
   value: 1
   source: >-

@@ -2,7 +2,7 @@
 
 A task uses some CPU when it is idle, a fixed CPU time for each request, and a wake-up cost that
 shrinks as requests follow each other more closely (`work.wakeup_cpu`). At a single load, the three
-cannot be told apart. The fit is therefore Bayesian: it starts from what other programs were
+cannot be separated. The fit is therefore Bayesian: it starts from what other programs were
 measured to cost (`data/calibration.yaml`), and each further load narrows the range.
 """
 

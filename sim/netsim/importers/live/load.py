@@ -109,7 +109,7 @@ def apply_traffic(
 
 
 def _apply_log_filter(imported: ImportedStack, traffic: Traffic) -> Traffic:
-    """Distrust a log without a counter, if the stack tells its program to leave out requests."""
+    """Distrust a log without a counter, if the stack's settings keep requests out of it."""
     if traffic.is_counted:
         return traffic
     for proxy in list_proxies(imported.stack).values():

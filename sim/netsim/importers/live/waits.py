@@ -24,7 +24,7 @@ from netsim.scenario.writing import distribution_to_data
 #: One kind of request has a mean between these multiples of its median. An exponential
 #: distribution has 1.44.
 MEAN_TO_MEDIAN_RANGE = (0.8, 2.5)
-#: Clients are taken to wait at least this many times as long as the slow responses took.
+#: The clients' timeout is taken to be at least this multiple of the slow response times.
 MIN_TIMEOUT_FACTOR = 2
 
 

@@ -55,7 +55,7 @@ _K6_ITERATION_COUNTERS = ("dropped_iterations", "iterations")
 _K6_ITERATION_PATTERN = re.compile(rb'(?:^|"metric": ?")((?:dropped_)?iterations)[",]')
 _K6_TIME_PATTERN = re.compile(rb'(?:^\w+,|"time": ?")([^,"]+)')
 _K6_VALUE_PATTERN = re.compile(rb'(?:^\w+,[^,]*,|"value": ?)(\d+)')
-#: Failed requests are timeouts if they took this many times as long as the others.
+#: Failed requests are timeouts if their duration is this multiple of that of the others.
 TIMEOUT_LATENCY_FACTOR = 3.0
 #: Users who are busy for this share of a test never wait for an arrival. Below the second share,
 #: the test spent a noticeable time with fewer than all of its users.

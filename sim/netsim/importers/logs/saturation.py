@@ -4,7 +4,7 @@ One level of load cannot show that. Users without think time are always waiting,
 can be those of an idle server. It takes a second level at which the system responds faster.
 
 Saturation is concluded if more users get under 10% more throughput, or if more load makes responses
-five times as slow. The response times then come from the lightest level.
+5x slower. The response times then come from the lightest level.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from netsim.importers.logs.columns import RequestColumns
 
 #: Two levels differ by at least this factor in their users or in their rate.
 MIN_LEVEL_RATIO = 1.5
-#: Responses that take this many times as long mean a utilization of 80% in an M/M/1 queue.
+#: Responses that are slower by this factor mean a utilization of 80% in an M/M/1 queue.
 SATURATED_LATENCY_FACTOR = 5.0
 #: More users that raise the rate by less than this factor only lengthen the queue.
 MAX_SATURATED_RATE_GAIN = 1.1

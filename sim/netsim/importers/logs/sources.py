@@ -46,7 +46,7 @@ def read_traffic(
 
     Args:
         paths: One file or several. Their requests add up where their times overlap. Summaries have
-            no times, so each is a test of its own, and the one with the highest rate is the load.
+            no times, so each is a separate test, and the one with the highest rate is the load.
         log_format: The format of an access log, as for `read_log`. By default, it is detected.
         period: The Unix times to which an access log is limited, as for `summarize_log`.
 

@@ -40,7 +40,7 @@ MAX_REPORTED_BACKENDS = 200
 #: More unparsed lines than this, and than this share, may be a part of the load.
 MAX_HARMLESS_UNPARSED_LINES, MAX_HARMLESS_UNPARSED_SHARE = 5, 0.02
 #: A cold start is looked for in this first part of the requests. It lasts until the last one that
-#: takes this many times as long as the p99 of the remaining requests.
+#: takes this multiple of the p99 of the remaining requests.
 COLD_START_FRACTION, COLD_START_LATENCY_FACTOR = 0.2, 3.0
 MIN_REQUESTS_TO_DETECT_COLD_START = 50
 #: After this many normal requests, a slow one is a pause, such as for garbage collection.

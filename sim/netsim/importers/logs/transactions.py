@@ -1,6 +1,6 @@
 """Takes the rows that are no requests out of Locust's tables.
 
-A test can report a whole flow of requests under a type of its own. Locust then adds that row to its
+A test can report a whole flow of requests under a custom type. Locust then adds that row to its
 totals, which count the flow's requests twice and include its pauses.
 """
 
@@ -24,7 +24,7 @@ _MEAN_COLUMNS = ("Average Response Time", "Average Content Size")
 
 
 def find_transaction_types(stats: Sequence[Row], history: Sequence[Row]) -> set[str]:
-    """Return the types that name a flow, or that have no response beside the HTTP requests."""
+    """Return the types that name a flow, or that have no response although HTTP requests do."""
     prefix = "" if stats else "Total "
     rows = [row for row in stats or history if row["Name"] != TOTAL_ROW_NAME]
     types = {row["Type"] for row in rows}

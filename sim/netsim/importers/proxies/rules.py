@@ -107,7 +107,7 @@ def matters_without_upstream(program: str, directive: Directive) -> bool:
 
 
 def is_ignored(program: str, text: str) -> bool:
-    """Return whether a directive, given as its name and arguments, has no effect of its own."""
+    """Return whether a directive, given as its name and arguments, has no direct effect."""
     return _compile_ignored(program).match(text) is not None
 
 

@@ -124,7 +124,7 @@ def find_rejected_option(source: ProxySource, image: str) -> tuple[Directive, st
 def lacks_ping(source: ProxySource, health_test: Sequence[str], image: str) -> bool:
     """Return whether a health check needs Traefik's `ping` option, and does not get it.
 
-    `traefik healthcheck` is a process of its own. It sees the server's file and variables, but not
+    `traefik healthcheck` is a separate process. It sees the server's file and variables, but not
     its flags.
     """
     command = " ".join(health_test).lower()

@@ -1,4 +1,4 @@
-"""Decides the conditions of a shell script. None means that only a real run could tell."""
+"""Decides the conditions of a shell script. None means that it is known only at run time."""
 
 from __future__ import annotations
 

@@ -43,7 +43,7 @@ class StackImage(NamedTuple):
 
     @property
     def names(self) -> list[str]:
-        """What it is called, the most telling name first, in the form of `_simplify`."""
+        """What it is called, the most specific name first, in the form of `_simplify`."""
         _, name, tag = split_reference(self.reference)
         variables = re.findall(r"\$\{?(\w+)", self.original_text) if UNKNOWN in name else []
         return [each for each in map(_simplify, (name, *variables, tag, *self.services)) if each]
@@ -104,7 +104,7 @@ def _rate_name(label: str, names: Sequence[str]) -> tuple[int, int, int]:
     return max(ratings)
 
 
-def _has_better_claim(label: str, rival: StackImage, image: StackImage) -> bool:
+def _matches_better(label: str, rival: StackImage, image: StackImage) -> bool:
     """Return whether a Dockerfile with this label more likely builds `rival` than `image`."""
     own, other = (_rate_name(label, each.names) for each in (image, rival))
     return other > own or (other[0] == own[0] and rival.is_private > image.is_private)
@@ -278,7 +278,7 @@ class ImageLinker:
             # A synonym is too weak if the main Dockerfile or another image fits as well.
             is_weak = rating[0] == 1 and (
                 "" in self._dockerfiles.values()
-                or any(_has_better_claim(label, each, image) for each in others)
+                or any(_matches_better(label, each, image) for each in others)
             )
             return (0, 0, 0) if is_weak else rating
 
@@ -300,7 +300,7 @@ class ImageLinker:
         return {each for each in _keep_best(unlinked, rate) if rate(each)[0]}
 
     def _match_remaining(self, image: StackImage) -> list[Build]:
-        """Return the Dockerfiles that no image has claimed, if this image is the likeliest."""
+        """Return the Dockerfiles that are linked to no image, if this image is the likeliest."""
         if image not in self._likeliest_images:
             return []
         taken = {
@@ -308,7 +308,7 @@ class ImageLinker:
             for builds in self.candidates.values()
             for each in builds
         }
-        # In a collection of stacks, a Dockerfile in a directory of its own is for another one.
+        # In a collection of stacks, a Dockerfile in a separate directory is for another one.
         is_own = self._rate_ownership(image) > 1 or _is("application_names", image.services[0])
         free = []
         for each in self._list_dockerfiles(image, "only", 0):
@@ -318,7 +318,7 @@ class ImageLinker:
         return _keep_best(free, lambda each: not self._dockerfiles[each.dockerfile])
 
     def _is_contested(self, image: StackImage) -> bool:
-        """Return whether differently named images have the same claim to the only Dockerfile."""
+        """Return whether differently named images match the only Dockerfile equally well."""
         builds = self.candidates[image]
         rivals = {
             split_reference(k.reference)[1] for k, v in self.candidates.items() if v == builds

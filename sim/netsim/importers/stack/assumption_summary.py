@@ -20,7 +20,7 @@ from netsim.scenario.yaml_tree import YamlNode
 def summarize_assumptions(
     tree: YamlNode, assumptions: Sequence[Assumption], files: Sequence[str], source: str
 ) -> Iterator[Finding]:
-    """Yield one finding that tells the user which nodes, load and CPU times are only estimates.
+    """Yield one finding that reports which nodes, load and CPU times are only estimates.
 
     Nothing is yielded if the user has replaced all of these estimates with real values.
 

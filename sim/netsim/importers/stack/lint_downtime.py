@@ -120,7 +120,7 @@ def find_rolling_update_downtime(stack: Stack) -> Iterator[Finding]:
 
 
 def find_updates_that_need_a_spare_node(stack: Stack) -> Iterator[Finding]:
-    """Find start-first updates whose new task cannot run beside the old one."""
+    """Find start-first updates whose new task cannot share a node with the old one."""
     for name, service in stack.services.items():
         order = service.get_yaml_node_at_path("deploy", "update_config", "order")
         limit = service.get_text_at_path("deploy", "placement", "max_replicas_per_node")

@@ -63,7 +63,7 @@ def find_data_on_node_local_disks(stack: Stack) -> Iterator[Finding]:
     for service in sorted(stack.services.values(), key=lambda x: not identify_service(x).has_data):
         mount = find_local_data_mount(stack, service)
         program = identify_service(service)
-        # Replicas of an application have a finding of their own.
+        # Replicas of an application have a separate finding.
         is_single = program.role not in MONITORING_ROLES and service.task_count < 2
         matters = program.is_stateful or program.role == "metrics" or is_single
         if mount is None or not matters or "global" in service.mode or is_one_shot(service):

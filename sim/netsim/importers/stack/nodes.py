@@ -1,6 +1,6 @@
 """Assumes a cluster that satisfies a stack's placement constraints and reservations.
 
-The cluster starts small. Each service claims as many nodes as it needs and gives them the hostname
+The cluster starts small. Each service selects as many nodes as it needs and gives them the hostname
 and labels that its constraints require. A node is added when no existing one is compatible.
 """
 
@@ -85,7 +85,7 @@ class _AssumedNode:
         """Return whether the node meets a service's constraints as it is."""
         return self.can_satisfy(demand) and demand.required.keys() <= self.attributes.keys()
 
-    def claim(self, demand: _PlacementRequirements) -> None:
+    def adapt_to(self, demand: _PlacementRequirements) -> None:
         """Set the node's attributes, such as labels, so that it meets a service's constraints."""
         self.attributes = demand.required | self.attributes
         self.excluded |= demand.excluded
@@ -208,7 +208,7 @@ def _label_nodes_to_fit_constraints(
             nodes.append(_AssumedNode({ROLE: role}))
             usable.append(nodes[-1])
         for node in usable[:count]:
-            node.claim(demand)
+            node.adapt_to(demand)
             node.host_ports |= demand.host_ports
 
 
@@ -222,13 +222,13 @@ def _spread_labels(
         for each in demands
         if HOSTNAME not in each.required and kept.isdisjoint(each.required.items())
     ]
-    # In each round, every service claims one more node. No service can need more rounds.
+    # In each round, every service gets one more node. No service can need more rounds.
     for demand in spreading * len(nodes):
         if not demand.required:
             continue
         free = (node for node in nodes if node.can_satisfy(demand) and not node.satisfies(demand))
         if other := next(free, None):
-            other.claim(demand)
+            other.adapt_to(demand)
     return nodes
 
 

@@ -232,7 +232,7 @@ def list_unmodeled_options(
 
 
 def _read_named_files(service: StackService, program: Program) -> list[SourceFile]:
-    """Return the file that a program is told to read, or else those that it reads by default."""
+    """Return the file that a program's command names, or else those that it reads by default."""
     named = re.search(
         program.facts.get("config_argument", "(?!)"), _get_command_line(service).list_flags(program)
     )
@@ -244,7 +244,7 @@ def _read_named_files(service: StackService, program: Program) -> list[SourceFil
 
 
 def _read_option_files(service: StackService, program: Program) -> list[SourceFile]:
-    """Return the file that a program is told to read, or else all configuration files."""
+    """Return the file that a program's command names, or else all configuration files."""
     found = _read_named_files(service, program)
     if not found and not (service.built_image and "config_argument" in program.facts):
         found = list(read_config_files(service))

@@ -350,7 +350,7 @@ class _Linker:
             self.proxy.calls.append(call)
             return
         known = [each[:2] for each in first.settings]
-        # A route for uploads has a size limit of its own, which other requests never meet.
+        # A route for uploads has a separate size limit, which other requests never meet.
         compared = (each for each in call.settings if each.key != "max_request_size")
         self.omitted += [each.directive for each in compared if each[:2] not in known]
         self.omitted += [s.directive for n, s in call.servers.items() if not self.proxy.get_call(n)]

@@ -18,7 +18,7 @@ MAX_OBSERVED_PATHS = 5000
 MAX_DISTINCT_FIRST_SEGMENTS, MAX_DISTINCT_LATER_SEGMENTS = 40, 12
 #: A later segment is also a variable if it has this many values, and half of them occur only once.
 MIN_RARE_VALUES_FOR_ID_SEGMENT = 4
-#: A value of a variable segment stays a route of its own if it is this many times as frequent as
+#: A value of a variable segment stays a separate route if it is this many times as frequent as
 #: the median value, such as `/users/me`.
 FREQUENT_SEGMENT_FACTOR = 10
 _MAX_SEGMENTS, _MAX_ROUTE_LENGTH = 12, 120

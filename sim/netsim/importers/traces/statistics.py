@@ -17,7 +17,7 @@ from netsim.importers.traces.timing import NS_PER_S, RequestTimingAnalyzer, Visi
 MIN_PARALLEL_OVERLAP_FRACTION = 0.25
 #: Connection reuse is judged from the source ports of this many calls: at least, and at most.
 MIN_PORT_SAMPLES, MAX_PORT_SAMPLES = 10, 200
-#: A caller opens a connection for each call if this fraction of its calls has a port of its own.
+#: A caller opens a connection for each call if this fraction of its calls has a distinct port.
 MIN_DISTINCT_PORT_FRACTION = 0.95
 #: A call that more than this fraction of the requests lack is optional, even if spans were dropped.
 MAX_DROPPED_CALL_FRACTION = 0.2

@@ -54,7 +54,7 @@ class Device:
     header_bytes: ClassVar[int] = 0
     #: Whether those bytes count against the MTU.
     is_header_in_mtu: ClassVar[bool] = True
-    #: Whether it tells TCP senders when its packets would exceed the MTU of their node's NIC.
+    #: Whether it notifies TCP senders when its packets would exceed the MTU of their node's NIC.
     reports_path_mtu: ClassVar[bool] = False
     #: Whether the kernel may fragment its packets.
     can_fragment: ClassVar[bool] = False

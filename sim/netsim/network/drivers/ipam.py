@@ -11,7 +11,7 @@ from socket import inet_aton, inet_ntoa
 
 @lru_cache(maxsize=1 << 16)
 def int_to_address(address: int) -> str:
-    """Format an integer as a dotted IPv4 address, ten times as fast as `ipaddress` does."""
+    """Format an integer as a dotted IPv4 address, 10x faster than `ipaddress`."""
     return inet_ntoa(address.to_bytes(4, "big"))
 
 

@@ -204,7 +204,7 @@ def check_routing_mesh_path_mtu(model: Model) -> Iterator[Limit]:
     """Report a routing mesh whose large requests depend on path MTU discovery.
 
     Full-size packets from external clients then do not fit in the ingress network's tunnel. Large
-    requests hang if a firewall drops the ICMP errors that tell clients to send smaller packets.
+    requests hang if a firewall drops the ICMP errors that make clients send smaller packets.
     """
     if (mtu_bytes := find_routing_mesh_path_mtu_bytes(model)) is not None:
         network = model.ingress_network

@@ -101,7 +101,7 @@ def scale_to_cpu_generation(profile: HostProfile, generation: str) -> HostProfil
 
 
 def scale_cost_to_speed(cost: StageCost, speed: float) -> StageCost:
-    """Return the cost of a stage on a CPU that is `speed` times as fast."""
+    """Return the cost of a stage on a CPU that is faster by the factor `speed`."""
     return replace(
         cost,
         fixed_ps=round(cost.fixed_ps / speed),

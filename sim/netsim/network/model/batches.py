@@ -47,7 +47,7 @@ def place_batch(
         service: The service.
         tasks_by_node: The number of its tasks on each node, by name.
         count: The number of tasks to place.
-        draw: Returns random numbers that break ties. Without it, the first node or branch wins.
+        draw: Returns random numbers that break ties. By default, the first node or branch wins.
         unavailable: The names of the nodes that are down, drained or paused.
         failures: The number of recent failures, for nodes where the service keeps failing.
 

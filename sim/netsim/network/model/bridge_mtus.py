@@ -1,7 +1,7 @@
 """Finds bridges whose containers announce larger packets than their node can receive.
 
 Docker gives a bridge 1,500 bytes whatever the NIC has. A container's own large packets are no
-problem, because its node tells it the path MTU. A remote peer depends on an ICMP error from the
+problem, because its node reports the path MTU. A remote peer depends on an ICMP error from the
 last router instead. A switch sends none, so the fabric and other nodes lose such packets for good.
 """
 
@@ -61,7 +61,7 @@ def get_external_packet_bytes(network: DeployedNetwork, node: SwarmNode) -> int:
 
 
 def depends_on_icmp(network: DeployedNetwork, node: SwarmNode) -> bool:
-    """Return whether a router must tell external hosts to send a container smaller packets."""
+    """Return whether a router must make external hosts send a container smaller packets."""
     size_bytes = get_external_packet_bytes(network, node)
     return node.nic.mtu < size_bytes and not is_dropped_by_fabric(network, node)
 

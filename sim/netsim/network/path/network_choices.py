@@ -41,7 +41,7 @@ def is_chosen_by_dns(model: Model, src: str, target: Target) -> bool:
 
 
 def get_path_network(model: Model, src: str, reach: Reachability) -> str:
-    """Return the network that tells a source's paths to one target apart.
+    """Return the network that distinguishes a source's paths to one target.
 
     It is what `determine_how_target_is_reached` takes as the requested network.
     """

@@ -88,7 +88,7 @@ LAYER_COLORS = dict(_LAYER_BY_STAGE_PREFIX.values())
 def find_network_layer_of_packet_stage(stage: str) -> NetworkLayer:
     """Return the network layer that a packet processing stage belongs to.
 
-    A stage that a plug-in defines gets a layer of its own.
+    A stage that a plug-in defines gets a separate layer.
     """
     return _LAYER_BY_STAGE_PREFIX.get(
         stage.partition(".")[0], NetworkLayer(_NON_NETWORK_LATENCY_COMPONENTS.get(stage, stage))

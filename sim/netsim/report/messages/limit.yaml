@@ -461,7 +461,7 @@ fix_too_few_copies: >-
   Keep the data on {{ required + 1 }} nodes or more{% if required > 1 %}, with a full member in the place of any arbiter,
   or let fewer members confirm a request{% else %}, as with a quorum queue or a replica of each shard{% endif %}.
 separate_brokers: >-
-  The {{ tasks | number }} tasks of {{ service }} do not replicate, so each is a broker of its own. A consumer gets only
+  The {{ tasks | number }} tasks of {{ service }} do not replicate, so each is a separate broker. A consumer gets only
   the messages of the task that it is connected to, and the others can wait forever.
 fix_separate_brokers: Run one task of {{ service }}. If its tasks form a cluster, model that as one task on shared storage.
 single_entry_node: >-

@@ -206,7 +206,7 @@ def _describe_incomplete(result: ResultData) -> Verdict:
 
 
 def _describe_thresholds(result: ResultData) -> Verdict:
-    """Return the verdict, with the guesses on which it rests."""
+    """Return the verdict, with the guesses on which it depends."""
     stack_checks = {each.text for each in result.thresholds if each.kind == "stack"}
     if "deploys" in stack_checks:
         return Verdict("FAIL", f"{_count_risks(result)} {_REJECTED}", "bad")
@@ -302,7 +302,7 @@ def _name_deciding_threshold(result: ResultData) -> str:
 
 
 def _iter_load_problems(result: ResultData) -> Iterator[str]:
-    """Yield what the search for the max load adds. It claims no more than the thresholds show."""
+    """Yield what the search for the max load adds. It states no more than the thresholds show."""
     summary = result.summary
     load = "assumed load" if summary.is_load_assumed else "current load"
     has_failed = any(x.status == "fail" and not x.needs_matrix for x in result.thresholds)

@@ -1,6 +1,6 @@
 """The web application of `netsim serve`.
 
-It has three routes. `GET /` returns the page, `GET /revision` tells the page when the file has
+It has three routes. `GET /` returns the page, `GET /revision` notifies the page when the file has
 changed, and `POST /answer` streams the stages of an answer as JSON lines.
 """
 

@@ -211,7 +211,7 @@ class WhatIfSession:
                 self._baseline = summary
             html = _render("summary", "details", summary=summary, offer_key=offer_key)
             if stage != "partial" or not question.action:
-                # A node needs a name of its own to be crashed, even if netsim has made it up.
+                # A node needs a unique name to be crashed, even if netsim has made it up.
                 named = copy_result_with_node_hostnames(result, names_assumed_nodes=True)
                 html |= _render("map", "playback", result=named, stage=stage, map=NetworkMap(named))
             publish({"stage": stage, "html": html | self._render_baseline(overrides)})

@@ -102,13 +102,13 @@ def build_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[
     return [
         each
         for each in sections
-        if unknowns.isdisjoint(each.rests_on)
+        if unknowns.isdisjoint(each.requires)
         and any(verbose or not isinstance(block, Detail) for block in each.blocks)
     ]
 
 
 def _list_all_sections(result: ResultData, view: RunView, *, verbose: bool) -> list[TextSection]:
-    workloads = build_workloads_section(result, verbose=verbose)._replace(rests_on=("load", "cpu"))
+    workloads = build_workloads_section(result, verbose=verbose)._replace(requires=("load", "cpu"))
     main = result.workload_metrics.get(result.summary.workload or "")
     capacity = _list_capacity_section_content(
         view, None if workloads.blocks else main, result.summary
@@ -122,7 +122,7 @@ def _list_all_sections(result: ResultData, view: RunView, *, verbose: bool) -> l
             "Capacity",
             _describe_capacity_scope(result, view),
             list(capacity),
-            rests_on=("cpu",),
+            requires=("cpu",),
             is_protected=True,
         ),
         workloads,
@@ -131,29 +131,29 @@ def _list_all_sections(result: ResultData, view: RunView, *, verbose: bool) -> l
             "",
             list(view.network_range_notes),
             Rank.SUPPORTING,
-            rests_on=("cpu",),
+            requires=("cpu",),
         ),
         TextSection(
             "Sessions",
             "per run",
             list(list_session_tables(result)),
             Rank.SUPPORTING,
-            rests_on=("load",),
+            requires=("load",),
         ),
-        TextSection("Services", "", services, Rank.BACKGROUND, rests_on=("load", "cpu")),
+        TextSection("Services", "", services, Rank.BACKGROUND, requires=("load", "cpu")),
         TextSection(
             "Requests by task",
             "in all runs",
             list_unbalanced_services(result),
             Rank.BACKGROUND,
-            rests_on=("nodes", "load"),
+            requires=("nodes", "load"),
         ),
         TextSection(
             name_service_tables(service_tables),
             "mean per run",
             service_tables,
             Rank.SUPPORTING,
-            rests_on=("load",),
+            requires=("load",),
         ),
     ]
     if view.unknowns:
@@ -191,7 +191,7 @@ def _list_all_sections(result: ResultData, view: RunView, *, verbose: bool) -> l
         TextSection(
             "Not modeled", "", [] if view.unknowns and not verbose else not_modeled, Rank.SUPPORTING
         ),
-        TextSection("Simulation", "", details, Rank.SUPPORTING, rests_on=("load",)),
+        TextSection("Simulation", "", details, Rank.SUPPORTING, requires=("load",)),
     ]
 
 

@@ -106,7 +106,7 @@ class TextSection(NamedTuple):
 
     `scope` is shown in parentheses after the title, unless it is empty. A block that is a plain
     string is a paragraph. No shorter form has fewer than `min_paragraphs` of them. The section is
-    left out if one of the inputs that it `rests_on` is unknown. If the shortest forms do not fit,
+    left out if one of the inputs that it `requires` is unknown. If the shortest forms do not fit,
     one that `is_protected` loses lines last.
     """
 
@@ -115,7 +115,7 @@ class TextSection(NamedTuple):
     blocks: list[SectionContentBlock]
     rank: Rank = Rank.MAIN
     min_paragraphs: int = 0
-    rests_on: tuple[Unknown, ...] = ()
+    requires: tuple[Unknown, ...] = ()
     is_protected: bool = False
 
     def shorten(self, length: Length) -> TextSection:

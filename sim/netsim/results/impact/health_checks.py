@@ -18,7 +18,7 @@ def list_unhealthy_services(records: Sequence[RunRecord]) -> list[str]:
 
 
 def explain_health_check_timeouts(service: str, spec: ServiceSpec) -> Cause:
-    """Build a `Cause` that tells the user that a service's health checks time out under load.
+    """Build a `Cause` that reports that a service's health checks time out under load.
 
     The service must have a health check. The message states its timeout and retries.
     """

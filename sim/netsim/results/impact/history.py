@@ -162,7 +162,7 @@ def list_mean_latency_per_interval_ps(record: WorkloadRecord) -> list[float]:
 def _compute_min_stall_ps(usual_latency_ps: float | None) -> float:
     """Return how long a request must wait to count as stalled rather than slow."""
     if usual_latency_ps is None:
-        # Without any response, a stalled request cannot be told from a long transfer.
+        # Without any response, a stalled request looks like a long transfer.
         return math.inf
     return MIN_STALL_TO_LATENCY_RATIO * usual_latency_ps
 

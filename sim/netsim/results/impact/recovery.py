@@ -191,7 +191,7 @@ class Recovery:
         return np.zeros(len(failures)), []
 
     def list_event_losses(self, index: int) -> list[Loss] | None:
-        """Return what the event at `index` caused, or None if only the time can tell."""
+        """Return what the event at `index` caused, or None if only the time can decide."""
         return None
 
     def measure_final_error_rate(self, settled_ps: int, until_ps: int) -> float | None:

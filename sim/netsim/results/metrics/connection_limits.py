@@ -62,7 +62,7 @@ def add_measured_connects(model: Model, records: Sequence[RunRecord]) -> Model:
     )
     shares: dict[tuple[str, ...], float] = {}
     for client, runs in usage.items():
-        # Of calls that share both ends, those that connect by their settings cannot be told apart.
+        # Of calls that share both ends, those that connect by their settings are indistinguishable.
         rates = {each.connects_per_request for each in policies[client]}
         senders = len(model.tasks_of(client[0])) if client[1:] else 1
         kept = senders * sum(each.max_kept_connections for each in policies[client])

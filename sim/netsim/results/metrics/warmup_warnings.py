@@ -67,7 +67,7 @@ def find_size_warnings(scenario: Scenario, records: Sequence[RunRecord]) -> Iter
 def measure_latency_settling_time_ps(runs: Sequence[WorkloadRecord], until_ps: int) -> int:
     """Return how long the latency keeps drifting after the configured warm-up has ended.
 
-    The result is 0 if the latency had already settled or there are too few requests to tell.
+    The result is 0 if the latency had already settled or there are too few requests to decide.
     """
     slice_ps = runs[0].slice_ps
     full_slices = min(len(runs[0].histogram), until_ps // slice_ps)

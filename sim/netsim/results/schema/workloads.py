@@ -112,7 +112,7 @@ class WorkloadMetrics(ResultModel):
     def get_estimates(self) -> dict[str, Estimate]:
         """Return the estimates by path, such as `error_rate` or `latency_s.p99`.
 
-        A metric without a field of its own is the mean of its samples.
+        A metric without a dedicated field is the mean of its samples.
         """
         scalars = {name: value for name, value in self if isinstance(value, Estimate)}
         for metric in METRICS["workload"].values():

@@ -173,7 +173,7 @@ def _judge_demand(metrics: RunMetrics) -> Iterator[ThresholdResult]:
         found = _find_limiting(model, scenario.duration, closed_rps)
         limiting += (x for x in found if _belongs_to(model, x.name, open_endpoints - elastic))
     for name, kind, demand in limiting:
-        # Ports, conntrack tables and CPU credits have checks of their own.
+        # Ports, conntrack tables and CPU credits have separate checks.
         if demand > 1 and kind in (
             "cpu",
             "rate_limit",

@@ -122,7 +122,7 @@ class ConnectionPolicy(SchemaModel):
         default=None,
         description="Longest wait for a connection of a full pool, as with SQLAlchemy's "
         "`pool_timeout`. With `0s`, a request fails at once. Only `retry_on: any` retries it. "
-        "Default: no limit of its own.",
+        "Default: no separate limit.",
     )
     new_share: ZeroToOneFraction = declare_key(
         Effect.STEADY,

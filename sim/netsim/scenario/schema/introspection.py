@@ -34,7 +34,7 @@ def list_paths_of_key(key: str) -> list[str]:
 
 
 def format_missing_key_hint(path: PathTuple) -> str | None:
-    """Return a hint that tells the user to add a missing scenario key and what the key means.
+    """Return a hint to add a missing scenario key, with the meaning of the key.
 
     Returns None if the schema has no description of the key.
     """

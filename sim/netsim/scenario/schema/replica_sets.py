@@ -111,7 +111,7 @@ class ReplicaSetSpec(SchemaModel):
     announcement: RandomDuration = declare_key(
         Effect.TIMED,
         default=ZERO_DURATION,
-        description="Time from a promotion until the set tells the clients that subscribe to its "
+        description="Time from a promotion until the set notifies clients that subscribe to its "
         "changes (`connection.on_promotion: close`).",
     )
     voters: tuple[ValidatedName, ...] | None = declare_key(

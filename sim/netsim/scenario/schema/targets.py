@@ -83,7 +83,7 @@ class Target:
 
 @dataclass(frozen=True, slots=True)
 class TargetGroup:
-    """A replica set, a shared alias or a list of targets. It has no address of its own.
+    """A replica set, a shared alias or a list of targets. It has no single address.
 
     Attributes:
         label: The group as the user named it.

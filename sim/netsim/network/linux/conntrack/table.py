@@ -335,7 +335,7 @@ class FlowTable:
             keeps_entries_of_removed_backends: Whether entries outlive their destination until a
                 packet hits them.
             order: The destinations' numbers in the order of the list. By default, ascending.
-            is_plain_nat: Whether it is a DNAT rule of nftables, which has no entries of its own.
+            is_plain_nat: Whether it is a DNAT rule of nftables, which creates no extra entries.
         """
         listed = (
             np.zeros((0, 2), np.int64)
