@@ -102,6 +102,7 @@ def test_page_has_at_most_600_words_before_its_details() -> None:
     for hidden in page.select("script, style, details"):
         hidden.decompose()
 
+    assert "200 req/s" in page.select_one("#summary h2").text
     assert 150 < len(page.get_text(" ").split()) <= 600
 
 

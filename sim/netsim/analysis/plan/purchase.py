@@ -24,7 +24,7 @@ from netsim.analysis.failures.schedule import simulate_all_rows, simulate_in_ful
 from netsim.analysis.failures.selection import parse_event_pattern
 from netsim.analysis.plan.planner import CapacityPlanner
 from netsim.analysis.plan.purchase_search import PurchaseSearch, group_into_steps
-from netsim.analysis.plan.result import Purchase, PurchaseStep
+from netsim.analysis.plan.result import Purchase, PurchaseStep, is_about_failures
 from netsim.analysis.recommend.catalog import explain_lack_of_change
 from netsim.analysis.recommend.change import ScenarioChange, join_changes
 from netsim.analysis.recommend.goals import explain_outcome
@@ -118,8 +118,10 @@ class Purchaser:
         system = self.today.system
         if isinstance(found, Violations):
             worst = find_worst(found.unmet)
-            reason = explain_outcome(worst) or explain_failure(worst)
             causes = list_causes_to_fix(worst)
+            # The advice for a service that no other node can run already says so.
+            is_stranded = not worst.runs and any(x == "no_suitable_node" for x, _ in causes)
+            reason = None if is_stranded else explain_outcome(worst) or explain_failure(worst)
         else:
             known = found.list_causes() if found else []
             reason = known[0].message if known else None
@@ -237,7 +239,8 @@ class Purchaser:
         """Return the worst loss of a zone or, without zones, of a node."""
         runner = self.planner.runner
         # No threshold on the matrix may add rows, or runs to them.
-        base = replace(base, thresholds=tuple(x for x in base.system.thresholds if not _is_goal(x)))
+        kept = tuple(x for x in base.system.thresholds if not is_about_failures(x))
+        base = replace(base, thresholds=kept)
         original: Evidence = runner.decide(base)
         model = runner.models.get(base.loaded)
         kind = "zone" if base.system.list_zone_labels() else "node"
@@ -254,10 +257,6 @@ class Purchaser:
             simulate_all_rows(matrix)
         row = next(row for row, series in matrix.list_rows() if series.during)
         return row.model_copy(update={"series": None, "errors_by_cause": None})
-
-
-def _is_goal(threshold: str) -> bool:
-    return threshold.startswith(("failure_matrix.", "redundancy."))
 
 
 def _collect_values(changes: Changes) -> Mapping[str, str]:

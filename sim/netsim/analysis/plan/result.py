@@ -261,6 +261,11 @@ class Forecast(AnalysisModel):
         return self.today, *self.steps
 
 
+def is_about_failures(threshold: str) -> bool:
+    """Return whether a threshold limits what a failure does, and so not the max load."""
+    return threshold.startswith(("failure_matrix.", "redundancy."))
+
+
 class PurchaseStep(AnalysisModel):
     """One step of a plan for a load.
 

@@ -38,6 +38,7 @@ def _build_step_chart(purchase: Purchase) -> Figure:
         y=loads_rps,
         text=[format_rps(each) for each in loads_rps],
         textposition="inside",
+        insidetextanchor="middle",  # At the top, the line of the needed load would cross it.
         marker={"color": [color for _, _, color in stages]},
     )
     charts.add_threshold_line(figure, purchase.load_rps, f"Needed: {format_rps(purchase.load_rps)}")

@@ -70,7 +70,7 @@ addEventListener("toggle", ({ target }) => {
 
 // Paper cannot be clicked, so the closed sections are printed too, except for the many timelines.
 addEventListener("beforeprint", () => {
-  const closed = document.querySelectorAll("details:not([open], .timelines *)");
+  const closed = document.querySelectorAll("details:not([open], .unprinted, .timelines *)");
   for (const each of closed) each.open = true;
   charts.filter((chart) => chart.checkVisibility()).forEach(drawChart);
   const images = document.querySelectorAll(".chart .main-svg");

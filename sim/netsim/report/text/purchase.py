@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 
-from netsim.analysis.plan.result import PlanData, Purchase, PurchaseStep
+from netsim.analysis.plan.result import PlanData, Purchase, PurchaseStep, is_about_failures
 from netsim.core.formatting import format_count, format_rps, join_with_conjunction
 from netsim.core.prices import HOURS_PER_MONTH, format_monthly_cost
 from netsim.core.stats.intervals import Estimate
@@ -75,7 +75,8 @@ class PurchaseText:
             text += f" No change or purchase lifts this limit: {limit}." if limit else ""
         if purchase.verified_rps:
             subject = "The steps reach" if purchase.steps else "The swarm carries"
-            text += f" {subject} {format_rps(purchase.verified_rps)} with all nodes up."
+            reached = f"{subject} {format_rps(purchase.verified_rps)} with all nodes up."
+            text = f"{reached} {text}" if purchase.event else f"{text} {reached}"
         return "FAIL", text
 
     def _summarize_steps(self) -> str:
@@ -107,6 +108,10 @@ class PurchaseText:
             yield "Added cost", "unknown", "the new hardware has no price"
         else:
             yield "Added cost", f"{self._format_cost(purchase.monthly_cost)} a month", today
+
+    def list_targets(self) -> list[str]:
+        """Return the thresholds that decide the max load."""
+        return [each for each in self.plan.thresholds if not is_about_failures(each)]
 
     def describe_today(self) -> str:
         """Return today's max load, and what limits it."""
@@ -159,7 +164,9 @@ class PurchaseText:
             for name, rps, row in stages
             if row and rps
         ]
-        return FormattedTable(("When", "Worst case", "Errors for", "Failed in 30 min"), rows)
+        return FormattedTable(
+            ("When", "Worst case", "Errors for", "Failed requests in 30 min"), rows
+        )
 
     def _describe_failure(self, row: FailureImpact) -> tuple[str, str, str]:
         event = format_failure_condition(row).removeprefix("if ")
