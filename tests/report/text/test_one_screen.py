@@ -133,6 +133,17 @@ def test_lasting_outage_also_names_another_cause_of_its_failures(
     assert ("web is gone" in shown.short_cause) == is_named
 
 
+def test_degraded_row_names_why_it_stays_so_after_the_cause_of_its_failures() -> None:
+    lasting = Cause(code="imbalance", where="web", message=samples.fixed_text("web is slow"))
+    cause = Cause(code="single_replica", where="db", share=1, message=samples.fixed_text("db is down"))
+    causes = {"cause": cause, "causes": [cause], "outcome_cause": lasting}
+    row = make_matrix_row("worker-1", 60, 900, outcome="degraded", result="degraded", **causes)
+
+    (shown,) = build_run_view(make_result({"failure_matrix": [row]})).matrix.rows
+
+    assert shown.short_cause == "db is down. Also, web is slow"
+
+
 def test_event_and_row_agree_on_late_jobs() -> None:
     late = Cause(code="slow_redelivery", where="worker", message=samples.fixed_text("jobs wait"))
     causes = {"cause": late, "outcome_cause": late}

@@ -553,7 +553,9 @@ def _summarize_cause(result: ResultData, row: FailureImpact) -> str:
 
 
 def _find_second_cause(row: FailureImpact) -> Cause | None:
-    """Return what else has failed many requests, besides the cause that a row names first."""
+    """Return what else has done much harm, besides the cause that a row names first."""
+    if row.result == Outcome.DEGRADED and row.outcome_cause and not row.has_lasting_errors:
+        return row.outcome_cause  # The failed requests do not explain that result.
     if not row.has_lasting_errors:
         return next((x for x in row.causes[1:2] if (x.share or 0) >= MIN_SECOND_CAUSE_SHARE), None)
     # Without a quorum, nothing can be changed, whatever fails the requests.

@@ -324,9 +324,11 @@ def _iter_recommendation_effects(
     needs_count = is_counted or before.outcome == after.outcome
     if needs_count and before.failed_requests is not None and after.failed_requests is not None:
         extent = " (its first batches)" if recommendation.is_partial else ""
+        # The figure of such a row is extrapolated to half an hour.
+        period = " in the simulated time" if row and row.is_ongoing else ""
         extent += " (approximate)" if recommendation.is_approximate else ""
         yield RecommendationEffect(
-            f"Failed requests{condition}{extent}",
+            f"Failed requests{period}{condition}{extent}",
             _format_failed_requests(row, before.failed_requests),
             _format_failed_requests(row, after.failed_requests),
             _is_clearly_higher(after.failed_requests, before.failed_requests),
