@@ -18,7 +18,7 @@ from netsim.network.demand import compute_demand
 from netsim.scenario.schema.nodes import NodeGroup
 from tools.consistency.case import SCENARIO, Case
 from tools.consistency.large_swarms import generate_swarm
-from tools.consistency.long_run import SEED_OFFSET
+from tools.consistency.long_run import CLEAR_MARGIN, SEED_OFFSET
 from tools.consistency.registry import Figure, Observation, consistency_check
 
 HAS_PLAN = Figure("a plan for the load is found", 0.9)
@@ -112,7 +112,10 @@ def check_purchase(case: Case) -> Iterator[Observation]:
 
     def passes(values: Mapping[str, object]) -> bool:
         first = _run(file, {**values, "runs": 1}, load)  # An overloaded run is slow.
-        return bool(first and first.status != "fail") and _run(file, values, load).status == "pass"
+        if first is None or first.status == "fail":
+            return False
+        is_far = any((each.margin or 0) < -CLEAR_MARGIN for each in first.thresholds)
+        return not is_far and _run(file, values, load).status == "pass"
 
     def list_misses(values: Mapping[str, object]) -> list[str]:
         checks = _run(file, {**values, **LONG_RUN}, load, case.seed + SEED_OFFSET).thresholds
