@@ -30,6 +30,8 @@ from tools.tables import ROOT
 SMALL, LARGE, HUGE = 1, 10, 100
 MAX_CPU_S = 900
 SPANS_PER_TEAM = 9990
+#: A result of `check`: the largest stack does not fit on the nodes that are assumed for it.
+EXIT_CODE_OF_LIMIT = 4
 VERDICT = "--effort verdict --jobs 1"
 SAVE_RESULT = f"run swarm.yaml {VERDICT} --runs 2 -o saved"
 RECORDING = "DATA/stored/e30f45b6/recording"
@@ -115,7 +117,7 @@ def measure(case: Case, folder: Path, checkout: Path) -> Usage:
         _, status, usage = os.wait4(process.pid, 0)
         log.seek(0)
         output = log.read()
-    if os.waitstatus_to_exitcode(status) not in EXIT_CODES_WITH_RESULT:
+    if os.waitstatus_to_exitcode(status) not in (*EXIT_CODES_WITH_RESULT, EXIT_CODE_OF_LIMIT):
         raise BenchmarkError(f"{case.command} failed in {checkout}:\n{output[-1000:]}")
     cpu_s = usage.ru_utime + usage.ru_stime
     if first == "python" and output:

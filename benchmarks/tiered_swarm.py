@@ -55,6 +55,8 @@ def build_files(team_count: int, seed: int) -> tuple[dict[str, Any], dict[str, A
         services[name] = common | replicas | {"work": work, "calls": calls}
         urls = {f"URL_{number}": f"http://{to}:80" for number, to in enumerate(callees)}
         stack[name] = common | {"image": f"example/{name}", "deploy": replicas, "environment": urls}
+        if team != "0":  # A stack cannot enlarge the ingress network, which has 254 addresses.
+            stack[name].pop("ports", None)
     subnets = {f"team-{team}": f"10.{team + 1}.0.0/22" for team in range(team_count)}
     networks = {name: {"subnet": subnet} for name, subnet in subnets.items()}
     scenario = {
