@@ -176,3 +176,7 @@ def test_factor_cannot_raise_the_sessions_beyond_a_million() -> None:
         scale_scenario_load(scenario, 3)
 
     assert [each.path for each in caught.value.problems] == ["load.users.sessions"]
+
+
+def test_load_can_be_typed_as_reports_write_it() -> None:
+    assert parse_load_option("300 req/s") == (1, 300)

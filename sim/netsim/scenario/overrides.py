@@ -148,6 +148,7 @@ def parse_load_option(text: str) -> tuple[float, float | None] | None:
     if factor := re.fullmatch(r"([0-9]{1,6}(?:\.[0-9]{1,30})?)\s*x?", text.strip()):
         return (float(factor[1]), None) if float(factor[1]) else None
     with suppress(UnitError):
-        if rps := parse_events_per_second(text):
+        # Reports write a load as "120 req/s".
+        if rps := parse_events_per_second(re.sub(r" ?req/", "/", text)):
             return 1.0, rps
     return None
