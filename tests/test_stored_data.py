@@ -129,3 +129,14 @@ def test_edited_recording_is_refused_with_the_cause(old, new, cause, tmp_path):
 def test_answer_is_not_taken_for_a_damaged_result(name):
     with pytest.raises(netsim.NetsimError, match="is not a result"):
         netsim.load_result(STORED / f"e30f45b6/{name}.json")
+
+
+def test_table_that_a_spreadsheet_saved_is_named_and_can_be_deleted(tmp_path):
+    shutil.copytree(STORED / "e30f45b6/result", tmp_path, dirs_exist_ok=True)
+    table = tmp_path / "resources.csv"
+    table.write_text(table.read_text(encoding="utf-8").replace(",", ";"), encoding="utf-8")
+
+    with pytest.raises(netsim.NetsimError, match=r"resources\.csv .* spreadsheet"):
+        netsim.load_result(tmp_path)
+    table.unlink()
+    assert netsim.load_result(tmp_path).status

@@ -218,12 +218,18 @@ def _read_csv_columns(file: Path, parsers: Mapping[str, Callable[[str], Any]]) -
     """Read the columns named in `parsers` from a CSV file. A missing file has empty columns."""
     try:
         text = decode(file.read_bytes()) if file.exists() else ""
-        rows = list(csv.DictReader(io.StringIO(text), restval=""))
+        rows = list(csv.DictReader(io.StringIO(text, newline=""), restval=""))
         return {name: [parse(row[name]) for row in rows] for name, parse in parsers.items()}
     except KeyError as error:
-        raise ResultError(f"{file} is damaged: the column {error} is missing") from None
-    except (OSError, ValueError, csv.Error) as error:
+        cause = f"the column {error} is missing"
+    except (ValueError, csv.Error) as error:
+        cause = str(error)
+    except OSError as error:
         raise ResultError(f"cannot read {file}: {error}") from None
+    raise ResultError(
+        f"{file} is damaged, or a spreadsheet has saved it again: {cause}. Restore it, or delete "
+        "it to open the result without this table."
+    )
 
 
 def _parse_number(text: str) -> float:
