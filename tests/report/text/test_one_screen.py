@@ -135,7 +135,9 @@ def test_lasting_outage_also_names_another_cause_of_its_failures(
 
 def test_degraded_row_names_why_it_stays_so_after_the_cause_of_its_failures() -> None:
     lasting = Cause(code="imbalance", where="web", message=samples.fixed_text("web is slow"))
-    cause = Cause(code="single_replica", where="db", share=1, message=samples.fixed_text("db is down"))
+    cause = Cause(
+        code="single_replica", where="db", share=1, message=samples.fixed_text("db is down")
+    )
     causes = {"cause": cause, "causes": [cause], "outcome_cause": lasting}
     row = make_matrix_row("worker-1", 60, 900, outcome="degraded", result="degraded", **causes)
 
