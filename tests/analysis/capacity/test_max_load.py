@@ -130,7 +130,7 @@ def test_intervals_overlap_if_a_threshold_is_barely_met_without_load() -> None:
     intervals = [search("borderline", seed, thresholds=threshold).rps for seed in (1, 6)]
 
     assert max(each.low or 0 for each in intervals) < min(each.high for each in intervals)
-    assert intervals[1].value is None  # No load passes with this seed, and few fail.
+    assert all(each.high > 1.5 * (each.low or 0) for each in intervals)  # The p99 is nearly flat.
 
 
 @pytest.mark.full

@@ -51,7 +51,8 @@ def test_low_end_falls_only_if_a_run_has_collapsed(feedback_ps: int, allowance: 
         min(5 / 1.05, allowance * found.bracket.passing_bound), rel=0.02
     )
     assert found.low_end_reason == ("bursts" if feedback_ps else None)
-    assert found.factor.value == pytest.approx(5, rel=0.01)
+    expected = 0.95 * found.bracket.passing_bound if feedback_ps else 5
+    assert found.factor.value == pytest.approx(expected, rel=0.01)
 
 
 def test_cause_of_a_rare_failure_is_sought_in_the_runs_that_had_it() -> None:

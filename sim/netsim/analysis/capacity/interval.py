@@ -2,7 +2,7 @@
 
 The interval reaches from the highest load that passed to the lowest that failed, and further by the
 noise of the limiting check. The max load is where that check reaches its limit between the two.
-`MaxLoad.low_end_reason` says if a collapse or another deployment has lowered the low end.
+A collapse lowers both, and another deployment the low end, as `MaxLoad.low_end_reason` says.
 """
 
 from __future__ import annotations
@@ -93,9 +93,10 @@ def lower_low_end(tester: LoadTester, found: MaxLoad, verdict: Sequence[Evidence
         return found
     if _may_fail_at_any_load(tester, passed, tester.evidence[failed]):
         return replace(found, factor=replace(found.factor, low=0.0), low_end_reason="rare")
-    safe = COLLAPSE_SAFETY_FACTOR * passed
-    if safe < found.factor.low and _has_collapsed(tester.evidence[failed]):
-        found = replace(found, factor=replace(found.factor, low=safe), low_end_reason="bursts")
+    if _has_collapsed(tester.evidence[failed]):  # No margin shows how near its trigger is.
+        safe = COLLAPSE_SAFETY_FACTOR * passed
+        factor = replace(found.factor, value=(safe + passed) / 2, low=min(safe, found.factor.low))
+        found = replace(found, factor=factor, low_end_reason="bursts")
     return _test_deployments(tester, found, verdict) if verdict else found
 
 

@@ -400,6 +400,8 @@ def _is_pool_of_slow_swarm(trial: Trial, suspect: BottleneckCandidate) -> bool:
 def rank_bottleneck_candidates(trial: Trial) -> list[BottleneckCandidate]:
     """Return the bottleneck candidates that are worth testing, the most likely first."""
     has_killed_tasks = list_unhealthy_services(trial.records)
+    has_retries = any(each.cause_code == "retry_storm" for each in trial.bottleneck_candidates)
+    has_storm = has_retries and not _list_overloaded(trial)
 
     def has_hidden_overload(candidate: BottleneckCandidate) -> bool:
         # An overloaded task looks idle while it is being replaced.
@@ -429,7 +431,13 @@ def rank_bottleneck_candidates(trial: Trial) -> list[BottleneckCandidate]:
         return 3 if candidate.is_throttling else 4
 
     def rank(candidate: BottleneckCandidate) -> tuple[int, int, float]:
-        return find_tier(candidate), candidate.causal_order, -candidate.utilization
+        # What retries have filled may have room for the first attempts.
+        is_trigger = has_storm and has_trait(candidate.cause_code, "reaction")
+        return (
+            -1 if is_trigger else find_tier(candidate),
+            candidate.causal_order,
+            -candidate.utilization,
+        )
 
     measured = [
         candidate

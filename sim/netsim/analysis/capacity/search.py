@@ -8,7 +8,7 @@ Every command takes these steps, for a swarm of any size.
 
 Near a limit, up to four runs are averaged if they are cheap. If `tcp_max_tw_buckets` caps the
 sockets in TIME_WAIT, the search for a port is slow only late in each minute, so a shorter run
-covers that part. The low end falls by a tenth if the load above it has collapsed. The bottleneck is
+covers that part. Below a collapse, the low end falls by a tenth. The bottleneck is
 sought at about 1.2 times the max load.
 """
 
