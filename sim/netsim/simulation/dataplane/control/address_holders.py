@@ -33,6 +33,7 @@ def _apply_address_reuse(plane: DataPlaneState, command: DataPlaneCommand) -> No
     if kind != ReusedIpAddressOwner.TASK and kind not in builder.placeholder_server_ids:
         _, receive_window_bytes = get_tcp_window_limits(load_default_kernel_settings())
         builder.placeholder_server_ids[kind] = builder.servers.add(
+            quota_id=NULL_ROW_INDEX,
             newest_worker_id=NULL_ROW_INDEX,
             first_idle_worker_id=NULL_ROW_INDEX,
             waiting_attempts=NULL_ROW_INDEX,
