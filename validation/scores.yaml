@@ -689,13 +689,13 @@ scores:
     largest_miss: None
     command: python -m tools.consistency --checks gate
     hardware: netsim
-  - what: Rows of ten swarms with 500 to 620 containers
+  - what: Rows of ten swarms with 500 to 850 containers
     lab: tools/consistency
-    agree: 258
-    cases: 285
+    agree: 293
+    cases: 302
     blind: true
     tolerance: 1.5x or 150 requests
-    largest_miss: Ten lasting outages read as recovering, nine of them in a swarm that collapses without any event
+    largest_miss: 38 failed datagrams instead of 1,588. The seed decides which node has their receiver
     command: netsim run FILE --failure-matrix --seed 1001
     hardware: netsim
   - what: Their first rows
@@ -707,7 +707,7 @@ scores:
     largest_miss: None
     command: netsim run FILE --failure-matrix --seed 1001
     hardware: netsim
-  - what: Max load of those swarms and of 30 small ones
+  - what: Max load of ten large swarms and 30 small ones
     lab: tools/consistency
     agree: 37
     cases: 40

@@ -106,9 +106,12 @@ def test_compare_changes_only_the_second_side_with_set_and_add() -> None:
         f"compare tiny.yaml a.yml,b.yml {SYSTEM} {SIMULATION} --runs 4 --effort quick --like old"
     )
 
-    sides, given = capture("analysis.compare.run.compare", command)
+    (*sides, options), given = capture("analysis.compare.run.compare", command)
+    given |= {
+        name: getattr(options, name) for name in ["seed", "engine", "runs", "effort", "execution"]
+    }
 
-    assert sides == (["tiny.yaml"], ["a.yml", "b.yml"])
+    assert sides == [["tiny.yaml"], ["a.yml", "b.yml"]]
     assert given["overrides"] == Overrides({"a": "4"}, {"b": "5"})
     assert given["shared_overrides"] == Overrides(
         CPU_TIME, {}, 3, None, "5x4:3", service_rps={"db": 7}

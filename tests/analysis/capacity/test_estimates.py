@@ -103,9 +103,9 @@ def test_estimate_is_the_crossing_or_else_the_middle_of_the_bracket() -> None:
     assert estimate(failing=8) == (4, 2, 8)
 
 
-def test_collapse_lowers_only_the_low_end() -> None:
+def test_collapse_keeps_the_max_load_below_the_load_that_passed() -> None:
     with mock.patch.object(interval, "find_feedback_period_ps", return_value=10**12):
-        assert estimate(failing=8, crossing=2.5, kind="errors") == (2.5, 1.8, 8)
+        assert estimate(failing=8, crossing=2.5, kind="errors") == (1.9, 1.8, 8)
 
 
 def test_errors_at_a_load_with_few_requests_leave_no_safe_load() -> None:

@@ -71,14 +71,11 @@ def _measure_noise(tester: LoadTester, bracket: SearchResult, value: float) -> f
         return 0.0
     if near.low is None or near.high is None:
         return USUAL_NOISE
-    # The lowest load is far enough from the limit that noise hardly changes the slope.
-    lowest = min(checks)
-    rise = straighten_margin(checks[lowest])
-    if lowest == bracket.passing_bound:
-        lowest = max(checks)
-        rise = straighten_margin(checks[lowest])
+    # This load is far enough from the limit that noise hardly changes the slope.
+    far = max(checks) if min(checks) == bracket.passing_bound else min(checks)
+    rise = straighten_margin(checks[far])
     half_width = (near.high - near.low) / 2 / max(near.value, near.limit)
-    noise = half_width * abs(1 - lowest / value) / max(abs(rise), half_width / MAX_NOISE, 1e-9)
+    noise = half_width * abs(1 - far / value) / max(abs(rise), half_width / MAX_NOISE, 1e-9)
     return min(noise, MAX_NOISE)
 
 

@@ -433,11 +433,8 @@ def rank_bottleneck_candidates(trial: Trial) -> list[BottleneckCandidate]:
     def rank(candidate: BottleneckCandidate) -> tuple[int, int, float]:
         # What retries have filled may have room for the first attempts.
         is_trigger = has_storm and has_trait(candidate.cause_code, "reaction")
-        return (
-            -1 if is_trigger else find_tier(candidate),
-            candidate.causal_order,
-            -candidate.utilization,
-        )
+        tier = -1 if is_trigger else find_tier(candidate)
+        return tier, candidate.causal_order, -candidate.utilization
 
     measured = [
         candidate

@@ -10,10 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 
-from netsim.analysis.capacity.bisection import (
-    SearchPointVerdict,
-    to_point_verdict,
-)
+from netsim.analysis.capacity.bisection import SearchPointVerdict, to_point_verdict
 from netsim.analysis.capacity.bound import LoadBound
 from netsim.analysis.capacity.trial import get_trial
 from netsim.analysis.experiment.evidence import Evidence, find_worst, take_until_failure

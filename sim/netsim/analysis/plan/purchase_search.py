@@ -51,6 +51,8 @@ MAX_ROUNDS = 8
 COST_TOLERANCE, REPLICA_TOLERANCE = 0.08, 0.4
 #: Free changes are sought in place of this share of a purchase. A smaller gain is lost in noise.
 CUT_SHARE = 0.125
+#: A group gets fewer, larger nodes only if it keeps more than this many, so a crash stays small.
+MIN_NODES_TO_REPLACE = 10
 
 
 @dataclass
@@ -145,7 +147,7 @@ class PurchaseSearch:
 
     def _iter_cheaper(self, bought: ScenarioChange) -> Iterator[Changes]:
         """Yield the plan with fewer new nodes, and with larger ones, whose queues are shorter."""
-        if not (bought.adds_nodes and (added := count_additions(bought))):
+        if not bought.adds_nodes or (added := count_additions(bought)) <= 0:
             return
         system = self.today.system
         name = str(next(iter(bought.values_by_key_path))[1])
@@ -163,6 +165,11 @@ class PurchaseSearch:
             if fewer >= group.count:
                 more = [change_node_count(system, name, fewer)] if fewer > group.count else []
                 yield (*others, larger, *more)
+            elif fewer > MIN_NODES_TO_REPLACE:  # Without the lower count, it would cost more.
+                yield (
+                    *others,
+                    larger.combine(change_node_count(system, name, fewer))._replace(parts=()),
+                )
 
     def _drop_needless_steps(self, held: Goal[UnprovenLoad]) -> None:
         """Leave out each step that only the fewer runs of the search have seemed to need."""
