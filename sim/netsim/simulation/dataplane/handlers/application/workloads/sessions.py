@@ -146,6 +146,8 @@ def restores_open_session(run: RunState, attempt_id: AttemptId) -> bool:
 
     A steady start opens all sessions within the warm-up, but real ones arrived over hours.
     """
+    if run.attempts[attempt_id].is_finished:  # Its client has given up, and freed the request.
+        return False
     request = run.requests[run.attempts[attempt_id].request_id]
     while run.clients[request.client_id].server_id != NULL_ROW_INDEX:
         parent_id = request.parent_attempt_id
