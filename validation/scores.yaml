@@ -725,6 +725,24 @@ scores:
     largest_miss: A p99 that is 19% above its limit
     command: netsim run FILE --effort verdict --load LOAD --set warmup=20s --set duration=110s
     hardware: netsim
+  - what: Plans for eight swarms, three of them large, in a long run
+    lab: tools/consistency
+    agree: 6
+    cases: 8
+    blind: true
+    tolerance: Every value within its limit
+    largest_miss: A p99 that is 3% above its limit, and asynchronous calls that fail too often
+    command: python -m tools.consistency --checks purchase --first-seed 7100
+    hardware: netsim
+  - what: The added cost of those plans
+    lab: tools/consistency
+    agree: 5
+    cases: 8
+    blind: true
+    tolerance: 15% above the cheapest
+    largest_miss: 25 more nodes where the price of 20 buys enough larger ones
+    command: python -m tools.consistency --checks purchase --first-seed 7100
+    hardware: netsim
   - what: Rows of a new swarm of 1,001 containers
     lab: tools/consistency
     agree: 3

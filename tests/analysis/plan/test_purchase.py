@@ -7,11 +7,17 @@ import subprocess
 from functools import cache
 from pathlib import Path
 from tempfile import mkdtemp
+from unittest.mock import Mock
 
 import pytest
 from bs4 import BeautifulSoup
 
 import netsim
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.loading import loads
+from netsim.analysis.plan.purchase_search import PurchaseSearch
+from netsim.analysis.recommend.change import change_node_count
+from netsim.analysis.recommend.rebalancing import list_rebalancing_notes
 from netsim.report.html.plan_page import render_plan
 from netsim.report.text.plan import describe_verdict
 
@@ -82,6 +88,24 @@ def test_plan_passes_a_long_run_and_needs_each_of_its_steps() -> None:
     assert steps[-1].max_rps.value >= 200
     assert run_with(steps, 4) == "pass"
     assert [run_with([step], 4) for step in steps] == ["fail", "fail"]
+
+
+def test_purchase_is_also_tried_with_fewer_nodes_and_with_larger_ones() -> None:
+    text = SHOP.replace(
+        "count: 3, cores: 2, price: 50 USD/month", "count: 30, machine: aws/m5.large"
+    )
+    today = Experiment(loads(text))
+    bought = change_node_count(today.system, "app", 54)
+    search = PurchaseSearch(Mock(), today, Mock(), 2, Mock(), Mock(), Mock(), (bought,))
+
+    (fewer,), (larger,) = search._iter_cheaper(bought)
+
+    assert fewer.cli_overrides == {"nodes.app.count": "51"}
+    assert larger.cli_overrides == {"nodes.app.machine": "aws/m5.xlarge", "nodes.app.count": "25"}
+    assert larger.split() == (larger,)
+    after = today.with_changes([larger]).system
+    assert (after.nodes["app"].count, after.nodes["app"].cores) == (25, 4)
+    assert list(list_rebalancing_notes(today.system, after)) == []
 
 
 def test_saved_patch_gives_the_swarm_that_was_verified(tmp_path: Path) -> None:
