@@ -264,9 +264,10 @@ def _collect_values(changes: Changes) -> Mapping[str, str]:
 
 
 def _name_machine(change: ScenarioChange, after: Scenario) -> str | None:
-    """Return the type of the nodes that a change adds."""
+    """Return the type of the nodes that a change adds. One that resizes them names it itself."""
     path = next(iter(change.values_by_key_path), ())
-    return after.nodes[str(path[1])].machine if change.adds_nodes and path[0] == "nodes" else None
+    is_count = change.adds_nodes and path[0] == "nodes" and path[2:] == ("count",)
+    return after.nodes[str(path[1])].machine if is_count else None
 
 
 def _measure_monthly_cost(scenario: Scenario) -> float | None:
