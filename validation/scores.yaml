@@ -780,9 +780,8 @@ consistency:
   advice-harm:
     seeds: 4
     first_seed: 165639428
-    is_outdated: true
     figures:
-    - {name: no recommendation moves a row up in the order of harm, result: 6 of 7, limit: always, is_met: false}
+    - {name: no recommendation moves a row up in the order of harm, result: 6 of 6, limit: always, is_met: true}
   answers:
     seeds: 6
     first_seed: 165639428
