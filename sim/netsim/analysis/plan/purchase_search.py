@@ -136,7 +136,7 @@ class PurchaseSearch:
         return True
 
     def _replace_nodes_by_changes(self, held: Goal[UnprovenLoad]) -> Changes | None:
-        """Return a plan that buys clearly less, and carries the load with further free changes."""
+        """Return a plan that buys clearly less, and sustains the load with further free changes."""
         search = self._search
         self._may_buy = False
         starts = (start for bought in self.changes for start in self._iter_cheaper(bought))
