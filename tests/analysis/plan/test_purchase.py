@@ -7,7 +7,6 @@ import subprocess
 from functools import cache
 from pathlib import Path
 from tempfile import mkdtemp
-from unittest.mock import Mock
 
 import pytest
 from bs4 import BeautifulSoup
@@ -15,7 +14,7 @@ from bs4 import BeautifulSoup
 import netsim
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.loading import loads
-from netsim.analysis.plan.purchase_search import PurchaseSearch
+from netsim.analysis.plan.purchase_variants import iter_cheaper_plans, iter_topped_up_plans
 from netsim.analysis.recommend.change import change_node_count
 from netsim.analysis.recommend.rebalancing import list_rebalancing_notes
 from netsim.report.html.plan_page import render_plan
@@ -96,9 +95,8 @@ def test_purchase_is_also_tried_with_fewer_nodes_and_with_larger_ones() -> None:
     )
     today = Experiment(loads(text))
     bought = change_node_count(today.system, "app", 54)
-    search = PurchaseSearch(Mock(), today, Mock(), 2, Mock(), Mock(), Mock(), (bought,))
 
-    (fewer,), (larger,) = search._iter_cheaper(bought)
+    (fewer,), (larger,) = iter_cheaper_plans(today.system, (bought,))
 
     assert fewer.cli_overrides == {"nodes.app.count": "51"}
     assert larger.cli_overrides == {"nodes.app.machine": "aws/m5.xlarge", "nodes.app.count": "25"}
@@ -106,6 +104,18 @@ def test_purchase_is_also_tried_with_fewer_nodes_and_with_larger_ones() -> None:
     after = today.with_changes([larger]).system
     assert (after.nodes["app"].count, after.nodes["app"].cores) == (25, 4)
     assert list(list_rebalancing_notes(today.system, after)) == []
+
+
+def test_lucky_plan_is_topped_up_with_workers_but_not_with_managers() -> None:
+    system = loads(SHOP)
+    changes = change_node_count(system, "app", 15), change_node_count(system, "manager", 5)
+
+    plans = iter_topped_up_plans(system, changes)
+
+    assert [(app.cli_overrides["nodes.app.count"], manager) for app, manager in plans] == [
+        ("16", changes[1]),
+        ("18", changes[1]),
+    ]
 
 
 def test_saved_patch_gives_the_swarm_that_was_verified(tmp_path: Path) -> None:

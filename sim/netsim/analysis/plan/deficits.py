@@ -18,18 +18,23 @@ from netsim.network.model.entities import Model
 
 #: A change makes room if it lowers the excess demand by this factor.
 MIN_RELIEF = 1.05
-#: A check that is undecided counts as met if its value is this fraction within its limit.
-MIN_MARGIN = 0.05
+#: A check that is undecided counts as met if its value is this fraction within its limit. Near
+#: the max load, a percentile differs by about a tenth between runs, and a utilization far less.
+MIN_MARGIN, MIN_CAPACITY_MARGIN = 0.2, 0.05
 
 
 class CapacityDeficit(Violations):
     """Missed thresholds that more capacity can meet, preferably at a known price."""
 
     @property
-    def is_met(self) -> bool:
+    def is_within_limits(self) -> bool:
         """Whether no check fails, even if some are undecided."""
-        # Plain runs verify the step later, so a wide interval alone is no reason to buy more.
         return all(each.point_status != "fail" and each.margin > 0 for each in self.unmet)
+
+    @property
+    def is_met(self) -> bool:
+        """Plain runs verify the step later, so a wide interval alone is no reason to buy more."""
+        return self.is_within_limits
 
     def propose_changes(self) -> Iterator[ScenarioChange]:
         """Yield the usual changes, the cheapest first. Those without a price come last."""
@@ -94,7 +99,7 @@ class UnprovenLoad(CapacityDeficit):
     @cached_property
     def unmet(self) -> list[Evidence]:
         """The evidence that fails, or that is undecided and near its limit, the worst first."""
-        close = (x for x in self.evidence if x.point_status != "pass" or x.margin < MIN_MARGIN)
+        close = (x for x in self.evidence if x.point_status != "pass" or _is_near_limit(x))
         unmet = (x for x in close if x.status != "pass")
         return sorted(unmet, key=lambda each: each.severity, reverse=True)
 
@@ -107,6 +112,14 @@ class UnprovenLoad(CapacityDeficit):
         """Return whether less is missed, or the closest check has clearly gained margin."""
         old, new = (min(each.margin for each in x.evidence) for x in (before, self))
         return super().improves_on(before) or (old >= 0 and is_larger(1 + new, 1 + old))
+
+
+def _is_near_limit(evidence: Evidence) -> bool:
+    return evidence.margin < MIN_CAPACITY_MARGIN or any(
+        each.status != "pass" and each.margin is not None and each.margin < MIN_MARGIN
+        for each in evidence.checks
+        if not each.implicit
+    )
 
 
 class InconclusiveMonth(CapacityDeficit):

@@ -85,7 +85,7 @@ class Purchaser:
             assumed=tuple(format_key_path(each.path) for each in self.today.system.assumptions),
         )
         search = self._search(max_load, self.load)
-        if search.carry_load():
+        if search.sustain_load():
             self._conclude(search)
         else:
             search = self._settle_for_less(search)
@@ -102,7 +102,7 @@ class Purchaser:
         )
 
     def _conclude(self, search: PurchaseSearch) -> None:
-        """Set the status of a plan that carries its load with all nodes up."""
+        """Set the status of a plan that sustains its load with all nodes up."""
         if not search.survive_events():
             self.planner.status = "impossible" if search.unmet_event else "inconclusive"
             self._update(event=search.unmet_event, limit=self._explain_event(search))
@@ -149,7 +149,7 @@ class Purchaser:
         reached = best.factor.low or 0.0
         if reached > (today.factor.high or today.sustained):
             lower = self._search(today, float(f"{reached:.3g}"), search.changes)
-            if lower.carry_load():
+            if lower.sustain_load():
                 return lower
         return self._search(today, 0)
 

@@ -1,14 +1,13 @@
-"""Finds the cheapest changes with which a swarm carries a load, and meets its goals there.
+"""Finds the cheapest changes with which a swarm sustains a load, and meets its goals there.
 
 The search is that of `recommend.search`. Its goals come in the order of their cost: short runs,
 the long runs of the max load, a plain run, and each event that the swarm does not survive so far.
-After each goal that needed a change, needless changes go, and purchases shrink. Before the plain
-run, each purchase of nodes is also cut further, to see whether free changes make up for that.
+After each goal that needed a change, needless changes go, and purchases shrink. Cheaper variants of
+the plan are tried before the plain run, and slightly larger ones if that does not pass.
 """
 
 from __future__ import annotations
 
-import math
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property, partial
@@ -25,17 +24,16 @@ from netsim.analysis.failures.resolving import find_same_case
 from netsim.analysis.failures.screening import Screener
 from netsim.analysis.failures.thresholds import has_matrix_thresholds
 from netsim.analysis.plan.deficits import InconclusiveMonth, Overload, UnprovenLoad
-from netsim.analysis.recommend.change import (
-    ScenarioChange,
-    change_node_count,
-    count_additions,
-    join_changes,
-    propose_larger_machine,
+from netsim.analysis.plan.purchase_variants import (
+    evens_load,
+    iter_cheaper_plans,
+    iter_topped_up_plans,
 )
+from netsim.analysis.recommend.change import ScenarioChange, join_changes
 from netsim.analysis.recommend.goals import NPlus, iter_crashes, iter_thresholds, verify_matrix
 from netsim.analysis.recommend.load_generator import edits_load_generator
 from netsim.analysis.recommend.lossless import iter_lossless_updates
-from netsim.analysis.recommend.search import MAX_FURTHER_STEPS, Changes, ChangeSearch, Goal
+from netsim.analysis.recommend.search import Changes, ChangeSearch, Goal
 from netsim.analysis.recommend.violations import Violations
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
@@ -49,10 +47,6 @@ MAX_CHANGES = 30
 MAX_ROUNDS = 8
 #: The fewest new nodes and replicas are found to within these fractions.
 COST_TOLERANCE, REPLICA_TOLERANCE = 0.08, 0.4
-#: Free changes are sought in place of this share of a purchase. A smaller gain is lost in noise.
-CUT_SHARE = 0.125
-#: A group gets fewer, larger nodes only if it keeps more than this many, so a crash stays small.
-MIN_NODES_TO_REPLACE = 10
 
 
 @dataclass
@@ -63,7 +57,7 @@ class PurchaseSearch:
         runner: Decides the experiments.
         today: The swarm at its current load.
         max_load: Its max load.
-        load: The multiple of the current load that it must carry.
+        load: The multiple of the current load that it must sustain.
         goals: The events that it must survive there.
         reload: Reads the user's files with some values of `--set`, at a multiple of the load.
         on_step: Receives what is being simulated.
@@ -85,7 +79,7 @@ class PurchaseSearch:
     unmet: Any = None
     unmet_event: FailureCase | None = None
     _is_about_events: bool = False
-    _may_buy: bool = True
+    _may_only_even_load: bool = False
     _met: list[Goal[Any]] = field(default_factory=list)
 
     @cached_property
@@ -101,7 +95,7 @@ class PurchaseSearch:
         paths = change.values_by_key_path
         if change.cli_additions:
             return message("veto.new_service")
-        if change.cost == "hardware" and not self._may_buy:
+        if self._may_only_even_load and not evens_load(change):
             return message("veto.purchase")
         if edits_load_generator(self.today.system, change.cli_overrides):
             return message("veto.clients")
@@ -109,8 +103,17 @@ class PurchaseSearch:
         return message("veto.constraints") if moves and not self._is_about_events else None
 
     @cached_property
+    def _probe(self) -> Goal[Overload]:
+        short = self.runner.list_peaks(self.today, self.max_load.evidence.get(1.0))
+        return Goal(partial(self._run_peaks, short), Overload.read, PROBE)
+
+    @cached_property
+    def _held(self) -> Goal[UnprovenLoad]:
+        return Goal(self._hold_load, UnprovenLoad, LOAD.at_most(2))
+
+    @cached_property
     def _plain(self) -> Goal[InconclusiveMonth]:
-        return Goal(self._run_plain, InconclusiveMonth.read_worst, PROBE)
+        return Goal(self._run_plain_unless_overloaded, InconclusiveMonth.read_worst, PROBE)
 
     @property
     def verified(self) -> Sequence[Evidence]:
@@ -118,69 +121,42 @@ class PurchaseSearch:
         found = self._search.assess(self._plain, self.changes)
         return found.evidence if found else ()
 
-    def carry_load(self) -> bool:
+    def sustain_load(self) -> bool:
         """Add changes until the load passes with all nodes up. Return whether it does."""
-        short = self.runner.list_peaks(self.today, self.max_load.evidence.get(1.0))
-        probe = Goal(partial(self._run_peaks, short), Overload.read, PROBE)
-        held = Goal(self._hold_load, UnprovenLoad, LOAD.at_most(2))
-        self._improve(probe)
-        if not self._meet(held, is_trimmed=not self.changes):
+        search, system = self._search, self.today.system
+        self._improve(self._probe)
+        # A check that stays near its limit on any hardware is left to the plain run.
+        if not self._meet(self._held, is_trimmed=not self.changes, or_narrowly=True):
             return False
-        while cheaper := self._replace_nodes_by_changes(held):
+        plans = [self.changes]
+        while cheaper := self._find_cheaper_plan():
             self.changes = cheaper
             self._trim(())
+            plans.insert(0, self.changes)
         self.on_step(message("purchase.verifying"))
+        variants = (x for plan in plans for x in (plan, *iter_topped_up_plans(system, plan)))
+        self.changes = next(filter(partial(search.meets, self._plain), variants), plans[-1])
         if not self._meet(self._plain):
             return False
-        self._drop_needless_steps(held)
+        self._drop_needless_steps()
         return True
 
-    def _replace_nodes_by_changes(self, held: Goal[UnprovenLoad]) -> Changes | None:
-        """Return a plan that buys clearly less, and sustains the load with further free changes."""
+    def _find_cheaper_plan(self) -> Changes | None:
+        """Return a plan that buys clearly less, and sustains the load with one more free change."""
         search = self._search
-        self._may_buy = False
-        starts = (start for bought in self.changes for start in self._iter_cheaper(bought))
-        plans = (search.improve(held, start, MAX_FURTHER_STEPS) for start in starts)
-        found = next((x for x in plans if (seen := search.assess(held, x)) and seen.is_met), None)
-        self._may_buy = True
+        self._may_only_even_load = True
+        starts = iter_cheaper_plans(self.today.system, self.changes)
+        plans = (search.improve(self._held, start, 1) for start in starts)
+        found = next(filter(partial(search.meets, self._held), plans), None)
+        self._may_only_even_load = False
         return found
 
-    def _iter_cheaper(self, bought: ScenarioChange) -> Iterator[Changes]:
-        """Yield the plan with fewer new nodes, and with larger ones, whose queues are shorter."""
-        if not bought.adds_nodes or (added := count_additions(bought)) <= 0:
-            return
-        system = self.today.system
-        name = str(next(iter(bought.values_by_key_path))[1])
-        group = system.nodes[name]
-        others = tuple(each for each in self.changes if each is not bought)
-        if group.role == "manager":  # Their number must stay odd.
-            return
-        count = group.count + math.floor((1 - CUT_SHARE) * added)
-        yield (*others, change_node_count(system, name, count)) if count > group.count else others
-        if any(("nodes", name, "cores") in each.values_by_key_path for each in others):
-            return
-        for larger in propose_larger_machine(system, name, group.cores + 1):
-            old, new = group.price, larger.apply_to(system).nodes[name].price
-            fewer = math.floor(round(count * old.per_h / new.per_h, 9)) if old and new else 0
-            if fewer >= group.count:
-                more = [change_node_count(system, name, fewer)] if fewer > group.count else []
-                yield (*others, larger, *more)
-            elif fewer > MIN_NODES_TO_REPLACE:  # Without the lower count, it would cost more.
-                yield (
-                    *others,
-                    larger.combine(change_node_count(system, name, fewer))._replace(parts=()),
-                )
-
-    def _drop_needless_steps(self, held: Goal[UnprovenLoad]) -> None:
+    def _drop_needless_steps(self) -> None:
         """Leave out each step that only the fewer runs of the search have seemed to need."""
-        search = self._search
         for step in group_into_steps(self.changes):
             others = tuple(each for each in self.changes if each not in step)
-            seen = search.assess(held, others)
-            if seen and all(each.runs and each.status != "fail" for each in seen.evidence):
-                plain = search.assess(self._plain, others)
-                if plain and plain.is_met:
-                    self.changes = others
+            if all(self._search.meets(goal, others) for goal in (self._probe, self._plain)):
+                self.changes = others
 
     def survive_events(self) -> bool:
         """Add changes until each event is survived. If one cannot be, take them all back."""
@@ -208,13 +184,18 @@ class PurchaseSearch:
         return next(iter(self._run_plain(self._search.apply(self.changes), PROBE)))
 
     def _meet(
-        self, goal: Goal[Any], event: FailureCase | None = None, *, is_trimmed: bool = True
+        self,
+        goal: Goal[Any],
+        event: FailureCase | None = None,
+        *,
+        is_trimmed: bool = True,
+        or_narrowly: bool = False,
     ) -> bool:
         search = self._search
         earlier = self.changes
         self._improve(goal)
         found = search.assess(goal, self.changes)
-        if not (found and found.is_met):
+        if not (found and (found.is_met or (or_narrowly and found.is_within_limits))):
             self.unmet, self.unmet_event = found, event
             return False
         if self.changes == earlier and is_trimmed:
@@ -234,17 +215,31 @@ class PurchaseSearch:
             self.changes = self._search.improve(goal, self.changes, MAX_CHANGES)
 
     def _trim(self, trimmed: Changes) -> None:
-        """Leave out what no goal needs, and buy no more nodes than they need."""
-        search = self._search
+        """Leave out what no goal needs, and buy no more nodes than they need.
+
+        What evens out the load is tested last, because it may be needed only with fewer nodes. The
+        rest is tested first, while there is room: near the limit, any change can seem to matter.
+        """
+        search, goals = self._search, self._met
         self.on_step(message("purchase.trimming"))
-        self.changes = search.prune(self._met, self.changes)
+        others = [
+            (x,) for step in group_into_steps(self.changes) for x in step if not evens_load(x)
+        ]
+        self.changes = search.prune(goals, self.changes, reversed(others))
         for bought in [x for x in self.changes if x.cost == "hardware" and x not in trimmed]:
-            self.changes = search.shrink(self._met, self.changes, [bought], COST_TOLERANCE)
-            if bought in self.changes:  # Fewer nodes may only have had no room for the replicas.
-                self.changes = search.shrink(self._met, self.changes, tolerance=COST_TOLERANCE)
+            self.changes = search.shrink(goals, self.changes, [bought], COST_TOLERANCE)
+            if self._lacks_room_with_fewer_nodes():
+                self.changes = search.shrink(goals, self.changes, tolerance=COST_TOLERANCE)
+        steps = group_into_steps(tuple(filter(evens_load, self.changes)))
+        singles = [(x,) for step in steps if len(step) > 1 for x in step]
+        self.changes = search.prune(goals, self.changes, [*reversed(steps), *singles])
         replicas = [x for x in self.changes if x.cost != "hardware" and x not in trimmed]
         if replicas and not self.max_load.is_costly:  # Spare ones cost only memory.
-            self.changes = search.shrink(self._met, self.changes, replicas, REPLICA_TOLERANCE)
+            self.changes = search.shrink(goals, self.changes, replicas, REPLICA_TOLERANCE)
+
+    def _lacks_room_with_fewer_nodes(self) -> bool:
+        fewer = next(iter_cheaper_plans(self.today.system, self.changes), None)
+        return fewer is not None and bool(check_deployment(self.today.with_changes(fewer)))
 
     def _run_peaks(
         self, peaks: Sequence[Experiment], changed: Experiment, rule: StoppingRule
@@ -261,6 +256,13 @@ class PurchaseSearch:
         if worst.runs and worst.point_status != "fail":
             found += take_until_failure(self.runner.iter_worst_samples(worst.experiment, 1))
         return found
+
+    def _run_plain_unless_overloaded(
+        self, changed: Experiment, rule: StoppingRule
+    ) -> Iterable[Evidence]:
+        """A plain run of a swarm that collapses takes many times as long, and shows no more."""
+        held = self._hold_load(changed, self._held.rule)
+        return held if find_worst(held).status == "fail" else self._run_plain(changed, rule)
 
     def _run_plain(self, changed: Experiment, _: StoppingRule) -> Iterable[Evidence]:
         """Load the files anew, so that the steps are verified as a user would apply them."""

@@ -358,13 +358,13 @@ def count_additions(change: ScenarioChange) -> int:
     return cast("int", step.params["new"]) - cast("int", step.params["old"])
 
 
-def reduce_additions(change: ScenarioChange, scenario: Scenario, share: float) -> ScenarioChange:
-    """Return a change with at least this share of its `count_additions`."""
+def scale_additions(change: ScenarioChange, scenario: Scenario, factor: float) -> ScenarioChange:
+    """Return a change with at least this multiple of its `count_additions`."""
     if not (added := count_additions(change)):
         return change
     (step,) = change.instructions
     path = next(iter(change.values_by_key_path))
-    new = cast("int", step.params["old"]) + math.ceil(round(share * added, 9))
+    new = cast("int", step.params["old"]) + math.ceil(round(factor * added, 9))
     if path[0] == "nodes":
         return change_node_count(scenario, str(path[1]), new)._replace(notes=change.notes)
     step = step.model_copy(update={"params": {**step.params, "new": new}})

@@ -28,7 +28,7 @@ from netsim.analysis.recommend.change import (
     adapt_to_autoscalers,
     add_change,
     count_additions,
-    reduce_additions,
+    scale_additions,
 )
 from netsim.analysis.recommend.evasion import find_exposed_services, keep_tasks_exposed
 from netsim.analysis.recommend.load_generator import edits_load_generator
@@ -232,6 +232,11 @@ class ChangeSearch:
         assessment: AssessmentT | None = self._assessments[key]
         return assessment
 
+    def meets(self, goal: Goal[Any], changes: Changes) -> bool:
+        """Return whether a goal is met with some changes."""
+        found = self.assess(goal, changes)
+        return bool(found and found.is_met)
+
     def iter_steps(
         self,
         goal: Goal[Any],
@@ -367,15 +372,20 @@ class ChangeSearch:
         """Let a better experiment on the same goal judge the changes that were added for it."""
         self._reasons |= {key: new for key, goal in self._reasons.items() if goal is old}
 
-    def prune(self, goals: Sequence[Goal[Any]], changes: Changes) -> Changes:
-        """Leave out each change that neither its own goal nor one of `goals` needs.
+    def prune(
+        self, goals: Sequence[Goal[Any]], changes: Changes, groups: Iterable[Changes] | None = None
+    ) -> Changes:
+        """Leave out each group of changes that neither their own goals nor one of `goals` needs.
 
-        The most expensive change is tested first.
+        By default, each change is a group, and the most expensive one is tested first.
         """
-        for change in sorted(changes, key=lambda each: -COSTS.index(each.cost)):
-            others = tuple(each for each in changes if each is not change)
+        if groups is None:
+            groups = ((x,) for x in sorted(changes, key=lambda each: -COSTS.index(each.cost)))
+        for group in groups:
+            others = tuple(each for each in changes if each not in group)
             must_keep = self.stop() or self._adds_memory_shortage(changes, others)
-            judges = filter(None, (self._reasons.get(_identify(change)), *goals))
+            reasons = (self._reasons.get(_identify(each)) for each in group)
+            judges = filter(None, (*reasons, *goals))
             if must_keep or any(self._is_better(goal, changes, others) for goal in judges):
                 continue
             changes = others
@@ -400,7 +410,7 @@ class ChangeSearch:
         while enough - too_few > max(1, tolerance * enough) and not self.stop():
             count = (too_few + enough) // 2
             fewer = tuple(
-                reduce_additions(x, system, count / total) if x in chosen else x for x in changes
+                scale_additions(x, system, count / total) if x in chosen else x for x in changes
             )
             if all(self._does_as_well(goal, fewer, changes) for goal in goals):
                 best, enough = fewer, count
@@ -409,8 +419,7 @@ class ChangeSearch:
         return best
 
     def _does_as_well(self, goal: Goal[Any], changes: Changes, others: Changes) -> bool:
-        found = self.assess(goal, changes)
-        if found and found.is_met:
+        if self.meets(goal, changes):
             return True
         return not self._is_better(goal, others, changes) and self._helps(goal, (), changes, ())
 

@@ -16,4 +16,4 @@ hardware: only a goal that was asked for justifies new hardware
 manual: a patch cannot make it
 not_sizing: it does not size a service
 constraints: your constraints say where the service belongs
-purchase: it would buy the nodes that the plan tries to save
+purchase: only a more even load can replace the nodes that the plan tries to save
