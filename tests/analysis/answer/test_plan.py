@@ -143,7 +143,8 @@ def test_rates_add_nothing_to_the_budget(monkeypatch: pytest.MonkeyPatch) -> Non
 
     assert result.manifest.totals == run(effort="quick").manifest.totals
     (availability,) = result.summary.availability.values()
-    assert (availability.value, availability.low, bool(availability.missing)) == (None, 0, True)
+    assert availability.low < availability.value < 1
+    assert not availability.missing
 
 
 @pytest.mark.full

@@ -49,7 +49,7 @@ def test_estimate_is_close_to_the_capacity(rps: int, workers: int) -> None:
     after = add_workers(WORKERS % ("{pool: 100}", rps), workers).compute_rps(rps)
 
     assert 0.85 < after.value / (workers / 0.05) < 1.05  # One run has a few thousand requests.
-    assert after.low is after.high is None
+    assert after.low < after.value < after.high < 1.2 * after.low
 
 
 def test_no_change_has_no_gain() -> None:

@@ -41,6 +41,7 @@ class Diagnosis:
         bottleneck: The limit, if the cause is one.
         scale: The factor by which that must grow to have room.
         named: The services concerned, if `where` does not show them.
+        throttles_bursts: Whether a CPU limit delays requests although it has room on average.
     """
 
     scenario: Scenario = field(repr=False)
@@ -50,6 +51,7 @@ class Diagnosis:
     bottleneck: BottleneckCandidate | None = field(default=None, repr=False)
     scale: float = DEFAULT_SCALE
     named: Sequence[str] = ()
+    throttles_bursts: bool = False
 
     @classmethod
     def of_bottleneck(
@@ -58,10 +60,10 @@ class Diagnosis:
         """Size a limit by its demand, since a measured utilization does not show an overload."""
         used = 1.0 if limit.is_detected_by_errors else limit.utilization
         demand = max(used, limit.demand, trial.get_demand(limit))
-        scale = max(MIN_SCALE, demand / max_utilization / TARGET_UTILIZATION)
-        return cls(
-            trial.scenario, limit.cause_code, limit.owner_name, trial, limit, scale, limit.services
-        )
+        needed = demand / max_utilization / TARGET_UTILIZATION
+        scale, bursts = max(MIN_SCALE, needed), limit.is_throttling and needed < 1
+        code, where = limit.cause_code, limit.owner_name
+        return cls(trial.scenario, code, where, trial, limit, scale, limit.services, bursts)
 
     @cached_property
     def model(self) -> Model:
@@ -108,11 +110,6 @@ class Diagnosis:
             return {path: x for path, x in callers.items() if path[1] == self.where}
         paths = {path for name in self.services for path, _ in list_callers_of(self.scenario, name)}
         return {path: client for path, client in callers.items() if path in paths}
-
-    @property
-    def throttles_bursts(self) -> bool:
-        """Whether it is a CPU limit that delays requests although it has room on average."""
-        return bool(self.bottleneck and self.bottleneck.is_throttling and self.scale < 1)
 
     def is_same_limit(self, other: Diagnosis) -> bool:
         """Return whether both are of one kind, and at the same service or group of nodes."""
