@@ -243,7 +243,9 @@ class _Search:
 
 def to_point_verdict(evidence: Evidence) -> SearchPointVerdict:
     """Return the status and the margins that guide a search."""
-    margins = {each.text: straighten_margin(each) for each in evidence.checks if each.margin}
+    # A resource that is full is at its limit, unless the runs prove that nothing waits for it.
+    checks = (x for x in evidence.checks if x.margin or (x.margin == 0 and x.status != "pass"))
+    margins = {each.text: straighten_margin(each) for each in checks}
     return SearchPointVerdict(evidence.point_status, margins)
 
 
