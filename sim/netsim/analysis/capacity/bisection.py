@@ -238,7 +238,8 @@ class _Search:
             if found := self._interpolate(a, b):
                 crossing, check = found
                 return SearchResult(ending, passing, failing, crossing, check)
-        return SearchResult(ending, passing, failing, None)
+        is_at_limit = passing and failing and 0 in self.verdicts[passing].margins.values()
+        return SearchResult(ending, passing, failing, passing if is_at_limit else None)
 
 
 def to_point_verdict(evidence: Evidence) -> SearchPointVerdict:

@@ -557,7 +557,11 @@ def _find_second_cause(row: FailureImpact) -> Cause | None:
     if row.result == Outcome.DEGRADED and row.outcome_cause and not row.has_lasting_errors:
         return row.outcome_cause  # The failed requests do not explain that result.
     if not row.has_lasting_errors:
-        return next((x for x in row.causes[1:2] if (x.share or 0) >= MIN_SECOND_CAUSE_SHARE), None)
+        causes = row.causes[:2]
+        codes, places = {x.code for x in causes}, {x.where for x in causes}
+        if codes == {CauseCode.NO_BACKEND, CauseCode.SINGLE_REPLICA} and len(places) == 1:
+            return None  # Both say that the service had no task.
+        return next((x for x in causes[1:] if (x.share or 0) >= MIN_SECOND_CAUSE_SHARE), None)
     # Without a quorum, nothing can be changed, whatever fails the requests.
     swarm = row.outcome_cause
     if not (swarm and swarm.code == CauseCode.NO_MAJORITY):
