@@ -163,8 +163,8 @@ def test_no_plan_saves_a_pinned_database_unless_its_loss_is_accepted() -> None:
 
 @pytest.mark.full
 def test_fewest_nodes_come_with_the_replicas_that_they_need() -> None:
+    """With four or five nodes, one has three tasks of 2/3 CPU, and is exactly at its limit."""
     found = netsim.plan(write_shop(), min_nodes="app", overrides=netsim.Overrides(load=4))
 
-    assert (found.status, list(found.set)) == ("found", ["services.web.replicas"])
-    assert found.summary.value in (5, 6)
+    assert (found.summary.value, found.set) == (6, {"services.web.replicas": "12"})
     assert max(point.at for point in found.points) <= 50

@@ -34,7 +34,7 @@ from netsim.analysis.recommend.goals import NPlus, iter_crashes, iter_thresholds
 from netsim.analysis.recommend.load_generator import edits_load_generator
 from netsim.analysis.recommend.lossless import iter_lossless_updates
 from netsim.analysis.recommend.search import Changes, ChangeSearch, Goal
-from netsim.analysis.recommend.violations import Violations
+from netsim.analysis.recommend.violations import Violations, list_causes_to_fix
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.network.demand import compute_demand
@@ -78,7 +78,8 @@ class PurchaseSearch:
     events: dict[str, FailureCase] = field(default_factory=dict)
     unmet: Any = None
     unmet_event: FailureCase | None = None
-    _is_about_events: bool = False
+    #: The goal that is being pursued, if it is that of an event.
+    _event_goal: Goal[Any] | None = None
     _may_only_even_load: bool = False
     _met: list[Goal[Any]] = field(default_factory=list)
 
@@ -90,7 +91,7 @@ class PurchaseSearch:
         apply = self.today.at_load(self.load).with_changes
         return ChangeSearch(apply, veto=self._veto, on_try=announce)
 
-    def _veto(self, _: Changes, change: ScenarioChange) -> Message | None:
+    def _veto(self, earlier: Changes, change: ScenarioChange) -> Message | None:
         """A plan changes neither the clients nor, for mere capacity, where services may run."""
         paths = change.values_by_key_path
         if change.cli_additions:
@@ -100,7 +101,13 @@ class PurchaseSearch:
         if edits_load_generator(self.today.system, change.cli_overrides):
             return message("veto.clients")
         moves = any(path[2:] == ("placement", "constraints") for path in paths)
-        return message("veto.constraints") if moves and not self._is_about_events else None
+        return message("veto.constraints") if moves and not self._strands_tasks(earlier) else None
+
+    def _strands_tasks(self, changes: Changes) -> bool:
+        """Return whether the current event leaves a task without a node that may run it."""
+        found = self._search.recall(self._event_goal, changes) if self._event_goal else None
+        unmet = found.unmet if isinstance(found, Violations) else ()
+        return any(code == "no_suitable_node" for x in unmet for code, _ in list_causes_to_fix(x))
 
     @cached_property
     def _probe(self) -> Goal[Overload]:
@@ -161,7 +168,6 @@ class PurchaseSearch:
     def survive_events(self) -> bool:
         """Add changes until each event is survived. If one cannot be, take them all back."""
         without = self.changes
-        self._is_about_events = True
         for _ in range(MAX_ROUNDS):
             earlier = self.changes
             is_met = all(self._meet(goal, event) for event, goal in self._iter_event_goals())
@@ -193,6 +199,7 @@ class PurchaseSearch:
     ) -> bool:
         search = self._search
         earlier = self.changes
+        self._event_goal = goal if event else None
         self._improve(goal)
         found = search.assess(goal, self.changes)
         if not (found and (found.is_met or (or_narrowly and found.is_within_limits))):
