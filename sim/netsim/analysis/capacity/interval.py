@@ -24,6 +24,7 @@ from netsim.analysis.capacity.trial import get_trial
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.slow_reactions import find_feedback_period_ps
 from netsim.core.stats.intervals import Estimate
+from netsim.network.demand.draws import find_shared_task
 from netsim.results.schema.thresholds import combine_statuses
 
 #: A collapse sustains itself below the load at which it starts, and the runs there only lacked its
@@ -150,6 +151,11 @@ def _iter_deployments(tester: LoadTester, passed: Evidence, load: float) -> Iter
     """Yield what the verdict at a load judges, and the search has not."""
     experiment = passed.experiment.at_load(load)
     rule = tester.fit_rule(load)
-    if experiment.system.start == "cold":  # Longer runs dilute what follows a deployment.
-        yield tester.runner.decide(experiment.with_duration(experiment.system.duration), rule)
+    # Longer runs dilute what follows a deployment, and a choice of task that callers make anew.
+    own = experiment.with_duration(experiment.system.duration)
+    if experiment.system.start == "cold":
+        yield tester.runner.decide(own, rule)
+    is_diluted = experiment.build().duration > experiment.system.duration
+    if is_diluted and find_shared_task(tester.runner.models.get(own.build())):
+        yield from tester.runner.iter_worst_samples(own, rule.runs)
     yield from tester.runner.iter_worst_samples(experiment, rule.runs)
