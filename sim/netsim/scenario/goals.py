@@ -46,6 +46,17 @@ class Goals(NamedTuple):
             texts.append("redundancy.spines >= 1")
         return texts
 
+    def list_options(self) -> list[str]:
+        """Return the command-line arguments that state these goals."""
+        flags = {
+            "--zero-downtime": self.zero_downtime,
+            f"--n-plus={self.n_plus}": self.n_plus,
+            "--zone-down": self.zone_down,
+            "--spine-down": self.spine_down,
+        }
+        options = [flag for flag, is_set in flags.items() if is_set]
+        return options and options + [f"--accept={name}" for name in self.accept]
+
     def include(self, thresholds: Sequence[Threshold]) -> Goals:
         """Return goals that also meet those of `thresholds` for which an option is short.
 

@@ -162,6 +162,21 @@ def test_no_plan_saves_a_pinned_database_unless_its_loss_is_accepted() -> None:
 
 
 @pytest.mark.full
+@pytest.mark.parametrize(("load", "status"), [(1, "pass"), (2.5, "fail")])
+def test_accepted_store_in_each_zone_does_not_hide_an_overload(load: float, status: str) -> None:
+    """At 2.5 times the load, web needs 5 CPUs, and two zones have 4."""
+    store = "{networks: [shop], placement: {constraints: [node.hostname == manager-%d]}}"
+    added = {"services.cache": store % 2, "services.search": store % 3}
+    values = {
+        "services.web.calls": "[{to: db}, {to: cache}, {to: search}]",
+        "thresholds": "[users.errors < 1%, redundancy.zones >= 1 except db cache search]",
+    }
+    scenario = netsim.load(write_shop(), netsim.Overrides(values, add=added, load=load))
+
+    assert netsim.run(scenario, effort="verdict").thresholds[1].status == status
+
+
+@pytest.mark.full
 def test_fewest_nodes_come_with_the_replicas_that_they_need() -> None:
     """With four or five nodes, one has three tasks of 2/3 CPU, and is exactly at its limit."""
     found = netsim.plan(write_shop(), min_nodes="app", overrides=netsim.Overrides(load=4))

@@ -87,6 +87,30 @@ def test_crash_that_leaves_an_accepted_service_no_node_is_ignored(
     assert {each.subject for each in goal.list_cases(model, made_up.make_run())} == subjects
 
 
+def test_zone_with_an_accepted_service_loses_its_other_nodes() -> None:
+    nodes = """{m: {role: manager, count: 3, labels: {zone: [a, b, c]}},
+        app: {count: 6, labels: {zone: [a, b, c]}}}"""
+    model = build_model(make_swarm(WEB, api=PINNED, nodes=nodes))
+    goal = NPlus(accepted=["api"], zone_down=True)
+
+    cases = [goal.spare_accepted(model, x) for x in goal.list_cases(model, made_up.make_run())]
+
+    assert {each.description.target: set(each.nodes) for each in cases} == {
+        "zone=a": {"m-1", "app-1", "app-4"},
+        "zone=b": {"m-2", "app-5"},
+        "zone=c": {"m-3", "app-3", "app-6"},
+    }
+
+
+def test_accepted_service_does_not_excuse_another_on_its_node() -> None:
+    length = Mock(pilot=made_up.make_run())
+    peak = Experiment(make_swarm(PINNED, api=PINNED, nodes=NODES), event="none", length=length)
+
+    for accepted, other in (("api", "web"), ("web", "api")):
+        found = iter_crashes(CrashRunner(None), NPlus(1, [accepted]), peak, PROBE)
+        assert [x.obstacles for x in found if x.status != "pass"] == [[("no_suitable_node", other)]]
+
+
 def test_two_crashes_cost_three_managers_their_majority() -> None:
     (failure,) = list_failures(NPlus(2), PINNED)
 

@@ -5,6 +5,7 @@ If no plan sustains the load, the steps are those for the highest load that can 
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
@@ -176,9 +177,10 @@ class Purchaser:
             command = describe_command(
                 final.scenario, seed=seed, runs=None, engine="auto", effort="verdict"
             )
+            met = self.goals.list_options() if self.planner.status == "pass" else []
             self._update(
                 verified_rps=search.load * self.purchase.current_rps,
-                command=command.format_for_shell(),
+                command=f"{command.format_for_shell()} {shlex.join(met)}".rstrip(),
             )
             self._update(worst_after=self._find_worst_failure(final))
 

@@ -162,7 +162,9 @@ class PurchaseSearch:
         """Leave out each step that only the fewer runs of the search have seemed to need."""
         for step in group_into_steps(self.changes):
             others = tuple(each for each in self.changes if each not in step)
-            if all(self._search.meets(goal, others) for goal in (self._probe, self._plain)):
+            # Without a purchase, a short run has usually shown an overload already.
+            goals = (self._probe, self._plain) if step[0].cost == "hardware" else (self._plain,)
+            if all(self._search.meets(goal, others) for goal in goals):
                 self.changes = others
 
     def survive_events(self) -> bool:

@@ -42,8 +42,9 @@ from netsim.scenario.thresholds import parse_thresholds
 class NPlus(NamedTuple):
     """The goal that clients recover from any `size` crashes, and the thresholds hold afterward.
 
-    The outage of the `accepted` services is accepted. Crashes that leave them no node are ignored.
     With `spine_down`, the same must hold for the loss of a spine, and with `zone_down` of a zone.
+    The outage of the `accepted` services is accepted. It would hide whether the other nodes sustain
+    the load, so a node stays up if one of them can run nowhere else.
     """
 
     size: int = 0
@@ -62,21 +63,33 @@ class NPlus(NamedTuple):
         Raises:
             EngineError: There are too many sets.
         """
-
-        def leaves_nodes(case: Case) -> bool:
-            others = [node for name, node in model.nodes.items() if name not in case.nodes]
-            specs = (model.scenario.services[name] for name in self.list_accepted_on(case))
-            return all(any(can_host(node, spec) for node in others) for spec in specs)
-
         # A follower leaves the same nodes behind as the leader, after a shorter outage.
         size = min(self.size, len(model.nodes))
         crashes = list_node_failures(model, pilot, size, with_followers=False) if size else []
+        # What is left of a set without such a node is part of another set.
+        cases = [x for x in crashes if not self._strands_only_accepted(model, x)]
         if self.zone_down:
-            crashes = [*_list_zones_to_survive(model), *crashes]
-        cases = [case for case in crashes if leaves_nodes(case)]
+            cases = [*_list_zones_to_survive(model), *cases]
         if self.spine_down:
             return [*list_spine_failures(model), *cases]
         return cases
+
+    def _strands_only_accepted(self, model: Model, case: Case) -> bool:
+        stranded = list_stranded_services(model, case)
+        return bool(stranded) and set(stranded).issubset(self.accepted)
+
+    def spare_accepted(self, model: Model, case: Case) -> Case:
+        """Return a case without the nodes that accepted services cannot do without."""
+        if not self._strands_only_accepted(model, case):
+            return case
+        hosts = {x: {t.node.name for t in model.tasks_of(x)} for x in case.description.services}
+        spared = set[str]().union(*(hosts[x] for x in list_stranded_services(model, case)))
+        nodes = [name for name in case.nodes if name not in spared]
+        has_leader = case.has_leader and not set(nodes).isdisjoint(list_managers(model))
+        hit = tuple(name for name in hosts if not hosts[name].isdisjoint(nodes))
+        sole = tuple(x for x in case.services_only_on_this_node if hosts[x].isdisjoint(spared))
+        row = case.description.model_copy(update={"has_leader": has_leader, "services": hit})
+        return Case(row, ",".join(nodes), sole)
 
     def accepts(self, check: ThresholdResult) -> bool:
         """Return whether a check is about the data of a service whose outage is accepted."""
@@ -85,6 +98,14 @@ class NPlus(NamedTuple):
     def list_accepted_on(self, case: Case) -> set[str]:
         """Return the accepted services that lose all their tasks in a case."""
         return set(self.accepted).intersection(case.services_only_on_this_node)
+
+
+def list_stranded_services(model: Model, case: Case) -> list[str]:
+    """Return the services that lose all tasks in a case, and may run on no other node."""
+    others = [node for name, node in model.nodes.items() if name not in case.nodes]
+    specs = model.scenario.services
+    sole = (name for name in case.services_only_on_this_node if name in specs)
+    return [name for name in sole if not any(can_host(node, specs[name]) for node in others)]
 
 
 def _list_zones_to_survive(model: Model) -> list[Case]:
@@ -167,8 +188,12 @@ def iter_crashes(
         yield reject(peak, reason, status="inconclusive")
         return
     screener = Screener(model, compute_demand(model))
-    for case in cases or goal.list_cases(model, peak.pilot):
-        if case.subject in skip:
+    for whole in cases or goal.list_cases(model, peak.pilot):
+        case = goal.spare_accepted(model, whole)
+        if case is not whole and (lost := explain_lost_quorum(list_managers(model), whole.nodes)):
+            yield reject(peak.during(whole), lost, [("no_majority", "")])
+            continue
+        if not case.subject or case.subject in skip:
             continue
         if certain := _reject_certain_loss(screener, goal, peak, case):
             yield certain
@@ -205,6 +230,12 @@ def _reject_certain_loss(
     cause = expected.cause
     if cause and cause.where in set(expected.gone).difference(goal.accepted):
         return reject(peak.during(case), cause.message, [(cause.code, cause.where)])
+    stranded = list_stranded_services(screener.model, case)
+    # The outage of an accepted service can be the main cause, and hide that of another.
+    if goal.list_accepted_on(case).intersection(stranded):
+        name = next(each for each in stranded if each not in goal.accepted)
+        reason = message("impact.no_task", service=name)
+        return reject(peak.during(case), reason, [("no_suitable_node", name)])
     return None
 
 

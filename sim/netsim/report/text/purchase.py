@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shlex
 from collections.abc import Iterator
 
 from netsim.analysis.plan.result import PlanData, Purchase, PurchaseStep, is_about_failures
@@ -43,6 +44,8 @@ class PurchaseText:
         goals = [name_tolerated_failures(self.plan)]
         goals.append("updates that fail no request" if self.plan.question.zero_downtime else "")
         conditions = f", with {' and '.join(filter(None, goals))}" if any(goals) else ""
+        if conditions and (accepted := self.plan.question.accept):
+            conditions += f", apart from an outage of {join_with_conjunction(accepted)}"
         return format_rps(self.purchase.load_rps) + conditions
 
     @property
@@ -74,14 +77,14 @@ class PurchaseText:
             text = f"No plan reaches {format_rps(purchase.load_rps)}."
             text += f" No change or purchase lifts this limit: {limit}." if limit else ""
         if purchase.verified_rps:
-            subject = "The steps reach" if purchase.steps else "The swarm carries"
+            subject = "The steps reach" if purchase.steps else "The swarm sustains"
             reached = f"{subject} {format_rps(purchase.verified_rps)} with all nodes up."
             text = f"{reached} {text}" if purchase.event else f"{text} {reached}"
         return "FAIL", text
 
     def _summarize_steps(self) -> str:
         steps = self.purchase.steps
-        changes = sum(len(each.changes) for each in steps if each.kind == "change")
+        changes = sum(each.kind == "change" for each in steps)
         bought = sum(each.kind == "buy" for each in steps)
         if not steps:
             return "Nothing has to change."
@@ -191,8 +194,15 @@ class PurchaseText:
     def list_notes(self) -> Iterator[str]:
         """Yield the side effects of the steps, and what the patch cannot do."""
         steps = self.purchase.steps
-        if manual := [str(n) for n, each in enumerate(steps, 1) if not each.is_in_patch]:
-            yield f"The patch lacks step {join_with_conjunction(manual)}. Make that by hand."
+        for number, step in enumerate(steps, 1):
+            if not step.is_in_patch:
+                values = [shlex.quote(f"{path}={value}") for path, value in step.set.items()]
+                shown = " ".join(f"--set {each}" for each in values[:MAX_NAMED_CHANGES])
+                more = " (plan.json has the rest)" if values[MAX_NAMED_CHANGES:] else ""
+                yield (
+                    f"The patch lacks step {number}. Make it by hand, and then state it in the "
+                    f"scenario, or pass {shown}{more}."
+                )
         notes = (note for step in steps for note in step.notes)
         yield from dict.fromkeys(self._rename(render(x)) for x in (*notes, *self.plan.notes))
 
@@ -214,7 +224,7 @@ class PurchaseText:
             f"{self.plan.scenario.name}: plan for {self.goal}",
             format_section("PLAN", *steps),
             format_section("WORST FAILURE", failures.format()) if failures.rows else "",
-            format_notes(notes or list(self.list_notes())[:1]),
+            format_notes(notes or list(self.list_notes())),
             format_section("TO VERIFY", f"  {command}") if verbose and command else "",
             verdict=(word, sentence),
             report_path=report_path,
