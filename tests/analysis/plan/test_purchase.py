@@ -162,6 +162,18 @@ def test_no_plan_saves_a_pinned_database_unless_its_loss_is_accepted() -> None:
 
 
 @pytest.mark.full
+def test_pinned_monitor_that_gets_no_request_does_not_prevent_a_plan(tmp_path: Path) -> None:
+    monitor = "  monitor%d: {placement: {constraints: [node.hostname == manager-%d]}}\n"
+    monitors = "".join(monitor % (number, number) for number in (1, 2, 3))
+    path = tmp_path / "shop.yaml"
+    path.write_text(SHOP.replace("load:", monitors + "load:"))
+
+    found = netsim.plan(path, overrides=netsim.Overrides(load=2.5), zone_down=True, accept=["db"])
+
+    assert (found.status, found.purchase.steps[-1].kind) == ("pass", "buy")
+
+
+@pytest.mark.full
 @pytest.mark.parametrize(("load", "status"), [(1, "pass"), (2.5, "fail")])
 def test_accepted_store_in_each_zone_does_not_hide_an_overload(load: float, status: str) -> None:
     """At 2.5 times the load, web needs 5 CPUs, and two zones have 4."""

@@ -35,6 +35,7 @@ from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failure_matrix import LEADER_TARGET, FailureCase
 from netsim.results.schema.summary import Summary
 from netsim.results.schema.thresholds import ThresholdResult
+from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import parse_thresholds
 
@@ -259,12 +260,19 @@ def find_damage(evidence: Evidence) -> Cause | None:
     return outcome.cause if outcome and outcome.state != "recovered" else None
 
 
+def is_unnoticed(evidence: Evidence, code: str, where: str) -> bool:
+    """Return whether a cause only strands a service that no request reaches, such as a monitor."""
+    return code == "no_suitable_node" and where in list_unreached_services(evidence.scenario)
+
+
 def explain_outcome(evidence: Evidence) -> Message | None:
     """Return why an experiment did not pass, unless the value of its worst check explains that."""
     run = _get_decisive_run(evidence)
     damage = find_damage(evidence)
     is_fatal = run and run.impact.problem and evidence.point_status == "fail"
-    return damage.message if damage and is_fatal else evidence.reason
+    if damage and is_fatal and not is_unnoticed(evidence, damage.code, damage.where):
+        return damage.message
+    return evidence.reason
 
 
 def _get_decisive_run(evidence: Evidence) -> CaseRun | None:

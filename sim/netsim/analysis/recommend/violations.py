@@ -26,7 +26,7 @@ from netsim.analysis.recommend.event_causes import (
     propose_changes_for_warnings,
     propose_shorter_phases,
 )
-from netsim.analysis.recommend.goals import find_damage
+from netsim.analysis.recommend.goals import find_damage, is_unnoticed
 from netsim.analysis.recommend.proposals import propose_changes, propose_together
 from netsim.analysis.recommend.search import Assessment, Goal
 from netsim.core.cause import Cause, has_trait
@@ -283,13 +283,14 @@ def _iter_slow_steps(evidence: Evidence) -> Iterator[tuple[str, str]]:
 
 def list_causes_to_fix(evidence: Evidence) -> list[tuple[str, str]]:
     """Return the code and place of each problem that no bottleneck shows, such as a full subnet."""
-    problems = list(evidence.obstacles)
+    problems = []
     if damage := find_damage(evidence):
         problems.append((damage.code, damage.where))
     if evidence.metrics:
         for event in evidence.metrics.failovers:
             problems.extend((cause.code, cause.where) for cause in list_main_causes(event))
-    return list(dict.fromkeys(problems))
+    noticed = (x for x in problems if not is_unnoticed(evidence, *x))
+    return list(dict.fromkeys((*evidence.obstacles, *noticed)))
 
 
 def list_failed_findings(evidence: Evidence) -> list[Finding]:
