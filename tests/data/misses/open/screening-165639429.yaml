@@ -1,7 +1,8 @@
 # check: screening
 # seed: 165639429
 # why:
-#   a simulated row overlaps the run with all workloads: '(''drain'', ''all'', False): simulated not_recovered, in full recovered SampledEstimate(value=632.5, low=156.0, high=1109.0, reason=None, samples=(156.0, 1109.0)) SampledEstimate(value=328.0, low=269.8414430585155, high=394.9035612880588, reason=None, samples=(328.0,))'
+#   a row is within a factor of 1.5, or 150 requests, of a full run: 'update consumer: simulated degraded 607, in full not_recovered 352'
+#   a case that does not recover is not said to: 'update web: simulated recovered 363, in full degraded 9665'
 netsim: 1
 name: generated-165639429
 duration: 60s

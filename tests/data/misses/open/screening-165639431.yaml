@@ -1,7 +1,7 @@
 # check: screening
 # seed: 165639431
 # why:
-#   a simulated row overlaps the run with all workloads: '(''node'', ''worker-2'', False): simulated degraded, in full recovered SampledEstimate(value=27.8, low=0.0, high=64.312100531074, reason=None, samples=(46.0, 6.0, 71.0, 9.0, 7.0)) SampledEstimate(value=44.0, low=20.838722697467063, high=79.63471774026529, reason=None, samples=(44.0,))'
+#   a row is within a factor of 1.5, or 150 requests, of a full run: The crash of the leader gives 10,004 failed requests, and the full run 19,562.
 netsim: 1
 name: generated-165639431
 duration: 40s
