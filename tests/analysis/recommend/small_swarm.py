@@ -66,6 +66,7 @@ def list_changes(
     *,
     limit: dict[str, Any] | None = None,
     run: RunRecord | None = None,
+    throttles_bursts: bool = False,
     **parts: str,
 ) -> list[ScenarioChange]:
     """Return the changes for a cause. `limit` has the fields of its bottleneck, if it is one."""
@@ -74,9 +75,8 @@ def list_changes(
     bottleneck = None
     if limit is not None:
         bottleneck = BottleneckCandidate(code, where, message("change.assume"), {}, 1, **limit)
-    return list(
-        propose_by_name(proposal, Diagnosis(scenario, code, where, trial, bottleneck, scale))
-    )
+    cause = Diagnosis(scenario, code, where, trial, bottleneck, scale, (), throttles_bursts)
+    return list(propose_by_name(proposal, cause))
 
 
 def read_settings(change: ScenarioChange) -> dict[str, Any]:

@@ -132,7 +132,7 @@ def test_limit_that_throttles_bursts_gets_whole_cpus_up_to_those_of_a_node(
     cpus: float, cores: int, expected: list[str]
 ) -> None:
     web = f"{ON_WORKERS}, resources: {{limits: {{cpus: {cpus}}}}}"
-    cause = {"scale": 0.4, "limit": {"is_throttling": True}, "app": f"cores: {cores}"}
+    cause = {"throttles_bursts": True, "limit": {}, "app": f"cores: {cores}"}
 
     assert list_values("cpu_limit", web, **cause) == expected
     assert not propose("replicas", web, **cause)
