@@ -238,15 +238,12 @@ class _Search:
             if found := self._interpolate(a, b):
                 crossing, check = found
                 return SearchResult(ending, passing, failing, crossing, check)
-        is_at_limit = passing and failing and 0 in self.verdicts[passing].margins.values()
-        return SearchResult(ending, passing, failing, passing if is_at_limit else None)
+        return SearchResult(ending, passing, failing, None)
 
 
 def to_point_verdict(evidence: Evidence) -> SearchPointVerdict:
     """Return the status and the margins that guide a search."""
-    # A resource that is full is at its limit, unless the runs prove that nothing waits for it.
-    checks = (x for x in evidence.checks if x.margin or (x.margin == 0 and x.status != "pass"))
-    margins = {each.text: straighten_margin(each) for each in checks}
+    margins = {each.text: straighten_margin(each) for each in evidence.checks if each.margin}
     return SearchPointVerdict(evidence.point_status, margins)
 
 
