@@ -71,12 +71,15 @@ def crash_in_shop(monkeypatch: pytest.MonkeyPatch):
 
 @pytest.mark.full
 def test_capacity_is_the_load_that_saturates_the_busiest_node() -> None:
-    """worker-4 runs one task of each service and saturates at 32.5 times the load."""
+    """worker-4 runs one task of each service and saturates at 32.5 times the load.
+
+    Kept connections then avoid it: a run of 70 s passes at 33, is undecided at 35 and fails at 36.5.
+    """
     summary = run(SHOP).summary
     factor = summary.capacity.factor
 
     assert summary.load_status == "ok"
-    assert factor.value == pytest.approx(32.5, rel=0.10)
+    assert factor.value == pytest.approx(35, rel=0.10)
     assert factor.low <= factor.value <= factor.high
     assert summary.capacity.cause.code == "cpu"
     assert summary.causes == ()

@@ -23,7 +23,6 @@ from netsim.analysis.capacity.tester import MAX_RUN_STRETCH, LoadTester
 from netsim.analysis.capacity.trial import get_trial
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.slow_reactions import find_feedback_period_ps
-from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.stats.intervals import Estimate
 from netsim.network.demand.draws import find_shared_task
 from netsim.results.schema.thresholds import combine_statuses
@@ -55,19 +54,9 @@ def estimate_max_load(bracket: SearchResult, tester: LoadTester, min_noise: floa
     if bound.exhausted and failed >= bound.factor:  # A formula has no noise.
         return Estimate(bound.factor, passed, failed)
     value = bracket.crossing or math.sqrt(passed * failed)
-    if _is_at_limit(tester.evidence[passed]):
-        value = passed
     width = 1 + max(min_noise, _measure_noise(tester, bracket, value))
     high = max(failed, min(value * width, bound.factor))
     return Estimate(value, min(passed, value / width), high)
-
-
-def _is_at_limit(evidence: Evidence) -> bool:
-    """Return whether a resource is full by calculation too, and work may be piling up behind it."""
-    trial = get_trial(evidence)
-    is_undecided = any(x.kind == "capacity" and x.status != "pass" for x in evidence.checks)
-    demand = max(trial.demands.values(), default=0.0) if trial else 0.0
-    return evidence.is_saturated and is_undecided and demand >= SATURATED_UTILIZATION
 
 
 def _measure_noise(tester: LoadTester, bracket: SearchResult, value: float) -> float:
