@@ -73,7 +73,7 @@ def crash_in_shop(monkeypatch: pytest.MonkeyPatch):
 def test_capacity_is_the_load_that_saturates_the_busiest_node() -> None:
     """worker-4 runs one task of each service and saturates at 32.5 times the load.
 
-    Kept connections then avoid it: a run of 70 s passes at 33, is undecided at 35 and fails at 36.5.
+    Kept connections then avoid it. A run of 70 s passes at 33, is undecided at 35, fails at 36.5.
     """
     summary = run(SHOP).summary
     factor = summary.capacity.factor
