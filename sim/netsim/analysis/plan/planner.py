@@ -44,9 +44,8 @@ from netsim.analysis.recommend.goals import (
     verify_matrix,
 )
 from netsim.analysis.recommend.node_counts import resize_group
-from netsim.analysis.recommend.violations import Violations
+from netsim.analysis.recommend.violations import Violations, list_causes_to_fix
 from netsim.analysis.result_base import get_hostnames
-from netsim.core.cause import Cause
 from netsim.core.errors import EngineError, Interrupted
 from netsim.core.messages import Message, message
 from netsim.results.metrics.run_metrics import RunMetrics
@@ -404,9 +403,7 @@ def _build_point(
     names = {**original_names, **get_hostnames(system)}
     notes = list(_iter_lasting_damage_notes(found, names))
     if worst.point_status == "fail":
-        damage = find_damage(worst)
-        if damage:
-            notes += _list_next_steps(system, damage)
+        notes += _list_next_steps(system, worst)
     trial = get_trial(worst)
     resource = find_resource_behind_worst_check(worst)
     reason = explain_outcome(worst)
@@ -459,9 +456,11 @@ def _measure_utilization(metrics: RunMetrics, resource: str) -> float | None:
     return metrics.resources.get_utilization(resource)
 
 
-def _list_next_steps(scenario: Scenario, damage: Cause) -> list[Message]:
+def _list_next_steps(scenario: Scenario, evidence: Evidence) -> list[Message]:
     """Return what to do about a service that has no node left to run on after a crash."""
-    if damage.code != "no_suitable_node" or damage.where not in scenario.services:
+    causes = list_causes_to_fix(evidence) if evidence.experiment.case else ()
+    name = next((where for code, where in causes if code == "no_suitable_node"), "")
+    if name not in scenario.services:
         return []
-    hint = suggest_fix_for_stored_data(scenario, damage.where) or message("analysis.try_fix")
-    return [hint, message("analysis.accept_risk", service=damage.where)]
+    hint = suggest_fix_for_stored_data(scenario, name) or message("analysis.try_fix")
+    return [hint, message("analysis.accept_risk", service=name)]
