@@ -725,23 +725,32 @@ scores:
     largest_miss: A p99 that is 19% above its limit
     command: netsim run FILE --effort verdict --load LOAD --set warmup=20s --set duration=110s
     hardware: netsim
-  - what: Plans for eight swarms, three of them large, in a long run
+  - what: Plans for six large swarms and six small ones, in a long run
     lab: tools/consistency
-    agree: 6
-    cases: 8
+    agree: 12
+    cases: 12
     blind: true
     tolerance: Every value within its limit
-    largest_miss: A p99 that is 3% above its limit, and asynchronous calls that fail too often
-    command: python -m tools.consistency --checks purchase --first-seed 7100
+    largest_miss: None
+    command: python -m tools.consistency --checks purchase --first-seed 7200 --count 12
+    hardware: netsim
+  - what: Those plans need each of their steps
+    lab: tools/consistency
+    agree: 10
+    cases: 12
+    blind: true
+    tolerance: A plain run without it does not pass
+    largest_miss: A free change of the age of connections was needless
+    command: python -m tools.consistency --checks purchase --first-seed 7200 --count 12
     hardware: netsim
   - what: The added cost of those plans
     lab: tools/consistency
-    agree: 5
-    cases: 8
+    agree: 7
+    cases: 12
     blind: true
     tolerance: 15% above the cheapest
-    largest_miss: 25 more nodes where the price of 20 buys enough larger ones
-    command: python -m tools.consistency --checks purchase --first-seed 7100
+    largest_miss: 8 more nodes where 6 are enough. Three plans missed fewer, larger machines
+    command: python -m tools.consistency --checks purchase --first-seed 7200 --count 12
     hardware: netsim
   - what: Rows of a new swarm of 1,001 containers
     lab: tools/consistency
