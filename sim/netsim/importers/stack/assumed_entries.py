@@ -8,6 +8,7 @@ from collections.abc import Collection, Iterator, Mapping
 from netsim.core.grouping import group_by_key
 from netsim.importers.stack.draft import ScenarioDraft
 from netsim.scenario.assumed_values import shorten_to_distribution
+from netsim.scenario.assumptions import Assumption
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.targets import Target
 
@@ -18,7 +19,7 @@ AssumedEntries = Mapping[str, object]
 def list_assumed_entries(draft: ScenarioDraft) -> AssumedEntries:
     """Return an entry for each estimate and each guessed choice of a draft."""
     entries: dict[PathTuple, object] = {}
-    for path, value, low, high, reason, is_fitted, _, is_incomplete in draft.assumptions:
+    for path, value, low, high, reason, is_fitted, _, is_incomplete in list_assumptions(draft):
         entry: dict[str, object] = {"value": _to_scalar(value)}
         if low != high:
             entry["range"] = [_to_scalar(low), _to_scalar(high)]
@@ -27,7 +28,6 @@ def list_assumed_entries(draft: ScenarioDraft) -> AssumedEntries:
         if is_incomplete:
             entry["incomplete"] = True
         entries[shorten_to_distribution(path)] = entry | {"reason": reason}
-    entries |= _iter_guessed_shares(draft)
     choices = dict(draft.choices)
     for name, workload in draft.load.items():
         policy = workload.get("connection")
@@ -36,24 +36,29 @@ def list_assumed_entries(draft: ScenarioDraft) -> AssumedEntries:
     for path, (chosen, *others) in choices.items():
         if others:
             entries[path] = {"value": chosen, "alternatives": others}
-    return {_format_key(draft, path): entry for path, entry in entries.items()}
+    return {format_assumed_key(draft, path): entry for path, entry in entries.items()}
 
 
-def _iter_guessed_shares(draft: ScenarioDraft) -> Iterator[tuple[PathTuple, object]]:
+def list_assumptions(draft: ScenarioDraft) -> list[Assumption]:
+    """Return the estimates of a draft, and the shares that are guesses."""
+    return [*draft.assumptions, *_iter_guessed_shares(draft)]
+
+
+def _iter_guessed_shares(draft: ScenarioDraft) -> Iterator[Assumption]:
     """Yield the shares of routes and calls that no measurement has replaced."""
     guessed = group_by_key((call.source, call) for call in draft.guessed_calls)
     for name, settings in draft.services.items():
         routes = settings.get("routes") or {}
         if routes and not any("share" in each for each in routes.values()):
             percent = 100 / len(routes)
-            entry = {"value": f"{percent:.3g}%", "range": [f"{percent / 10:.3g}%", "100%"]}
+            share, low = f"{percent:.3g}%", f"{percent / 10:.3g}%"
             for route in routes if len(routes) > 1 else ():
                 path = ("services", name, "routes", route, "share")
-                yield path, entry | {"reason": "an equal split"}
+                yield Assumption(path, share, low, "100%", "an equal split")
         for index, call in enumerate(draft.calls.get(name, ())):
             if call in guessed.get(call.source, ()) and not routes:
-                entry = {"value": "100%", "range": ["1%", "100%"], "reason": "one call per request"}
-                yield ("services", name, "calls", index, "share"), entry
+                call_path = ("services", name, "calls", index, "share")
+                yield Assumption(call_path, "100%", "1%", "100%", "one call per request")
 
 
 def find_block_name(key: str, names: Collection[str]) -> str:
@@ -66,7 +71,7 @@ def _to_scalar(text: str) -> int | str:
     return int(text) if text.isdigit() else text
 
 
-def _format_key(draft: ScenarioDraft, path: PathTuple) -> str:
+def format_assumed_key(draft: ScenarioDraft, path: PathTuple) -> str:
     """Format a key path in full, and name a call by its target instead of its position."""
     if path[2:3] == ("calls",):
         call = draft.calls[str(path[1])][int(path[3])]

@@ -9,6 +9,7 @@ from typing import Any
 
 from netsim.core.messages import MessageRenderer
 from netsim.core.portability import make_relative_path
+from netsim.importers.stack.assumed_entries import list_assumptions
 from netsim.importers.stack.call_graph import StackCall, infer_calls
 from netsim.importers.stack.container_facts import list_container_facts
 from netsim.importers.stack.draft import ScenarioDraft
@@ -68,7 +69,7 @@ class ImportedStack:
         """The scenario values that the stack file does not give and the importer estimated."""
         size = f"{ClientSpec.model_fields['response_size'].default.mean}B"
         reason = "the default; proxies fetch as much from their backends"
-        return self.draft.assumptions + [
+        return list_assumptions(self.draft) + [
             Assumption(("load", name, "response_size"), size, size, size, reason)
             for name, settings in self.draft.load.items()
             if "response_size" not in settings and not self.is_standalone

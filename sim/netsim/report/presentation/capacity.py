@@ -296,13 +296,19 @@ def list_slowdowns(result: ResultData) -> Iterator[str]:
     kinds = group_by_key(((x.code, x in imbalances and x.where not in names), x) for x in slowdowns)
     is_missed = any(x.status != "pass" and not x.needs_matrix for x in result.thresholds)
     for (_, is_detail), same in kinds.items():
-        count = 1 if same[0] in imbalances else MAX_SLOWDOWNS_PER_KIND
-        sentences = [*map(render, same[:count])]
-        if others := dict.fromkeys(each.where for each in same[count:]):
-            sentences[-1] += f" The same applies to {join_with_conjunction(others, limit=4)}."
+        sentences = describe_slowdowns_of_kind(same)
         if is_missed:
             sentences[0] = Essential(sentences[0])
         yield from map(Detail, sentences) if is_detail else sentences
+
+
+def describe_slowdowns_of_kind(same: Sequence[Slowdown]) -> list[str]:
+    """Return a sentence for the first slowdowns with one code. The last one names the others."""
+    count = 1 if same[0].code == "slowdown.imbalance" else MAX_SLOWDOWNS_PER_KIND
+    sentences = [*map(render, same[:count])]
+    if others := dict.fromkeys(each.where for each in same[count:]):
+        sentences[-1] += f" The same applies to {join_with_conjunction(others, limit=4)}."
+    return sentences
 
 
 def _repeats_throttling(slowdown: Slowdown, capacity: Capacity) -> bool:

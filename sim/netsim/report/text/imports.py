@@ -7,13 +7,13 @@ from collections.abc import Sequence
 
 from netsim.core.formatting import format_count, join_with_conjunction
 from netsim.core.portability import quote_arguments
+from netsim.importers.stack.assumed_entries import format_assumed_key
 from netsim.importers.stack.importer import ImportedStack
 from netsim.report.messages import render
 from netsim.report.text.check import render_findings, render_not_modeled
 from netsim.report.text.layout import format_section, wrap
 from netsim.report.text.page import FormattedTable, format_command_output, shorten_value
 from netsim.scenario.findings import Finding
-from netsim.scenario.problems import format_key_path
 
 MAX_ASSUMPTIONS_SHOWN = 10
 
@@ -29,17 +29,18 @@ def render_import(
         edited: The parts of the file's previous version that the user edited and that were kept.
         verbose: Whether to list all assumptions and findings.
     """
-    assumptions = imported.assumptions if verbose else imported.assumptions[:MAX_ASSUMPTIONS_SHOWN]
-    hidden_count = len(imported.assumptions) - len(assumptions)
+    assumptions = sorted(imported.assumptions, key=lambda each: each.low == each.high)
+    shown = assumptions if verbose else assumptions[:MAX_ASSUMPTIONS_SHOWN]
+    hidden_count = len(assumptions) - len(shown)
     table = FormattedTable(
         ("Input", "Assumed", "Plausible range"),
         [
             (
-                format_key_path(item.path),
+                format_assumed_key(imported.draft, item.path),
                 shorten_value(item.value),
                 "-" if item.low == item.high else f"{item.low} to {item.high}",
             )
-            for item in assumptions
+            for item in shown
         ],
     )
     folders = imported.list_folders_to_allow(os.path.dirname(file))
@@ -54,7 +55,7 @@ def render_import(
         command = f"{program} check {quote_arguments(file)}"
         findings = f"  {format_count(len(problems), 'finding')}; see {command}"
     services = format_count(len(imported.stack.services), "service")
-    count = format_count(len(imported.assumptions), "assumed input")
+    count = format_count(len(assumptions), "assumed input")
     return format_command_output(
         f"{file}: {services}, {format_count(len(imported.service_calls), 'call')} between services",
         format_section(

@@ -15,9 +15,11 @@ from netsim.core.formatting import (
     format_rps,
     join_with_conjunction,
 )
+from netsim.core.grouping import group_by_key
 from netsim.core.prices import HOURS_PER_MONTH, format_monthly_cost
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
+from netsim.report.presentation.capacity import describe_slowdowns_of_kind
 from netsim.report.presentation.phrases import drop_period, format_headroom, join_range, to_sentence
 from netsim.report.text.forecast import ForecastText, name_tolerated_failures
 from netsim.report.text.layout import format_diff, format_section, format_table, wrap
@@ -92,8 +94,9 @@ def list_plan_changes(plan: PlanData) -> list[str]:
 def list_plan_notes(plan: PlanData) -> Iterator[str]:
     """Yield what slows down the point that limits the plan, and then the plan's caveats."""
     if point := plan.limited_by:
-        for each in point.slowdowns:
-            yield replace_node_names(render(each), plan.hostnames | point.hostnames)
+        for same in group_by_key((each.code, each) for each in point.slowdowns).values():
+            for sentence in describe_slowdowns_of_kind(same):
+                yield replace_node_names(sentence, plan.hostnames | point.hostnames)
     yield from map(render, plan.notes)
 
 
