@@ -11,6 +11,7 @@ import yaml
 
 import netsim
 from netsim.cli.main import main
+from netsim.core.units import parse_duration
 from netsim.importers.live.load import find_recorded_load
 from netsim.importers.live.recording import SwarmRecording, read_recording
 from tests.importers.live.fake_daemons import (
@@ -74,7 +75,7 @@ def test_a_recording_has_no_secrets_and_gives_the_same_scenario(
     )
     work = actual["services"]["api"]["work"]
     cost_us, wakeup_us = (
-        float(each.removesuffix("us"))
+        parse_duration(each) / 1e6
         for each in (work["cpu"]["exponential"]["mean"], work["wakeup_cpu"])
     )
     # At this load, a request pays about 80% of the wake-up cost.

@@ -9,9 +9,10 @@ the plan are tried before the plain run, and slightly larger ones if that does n
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
-from typing import Any
+from itertools import starmap
+from typing import Any, NamedTuple
 
 from netsim.analysis.capacity.result import MaxLoad
 from netsim.analysis.experiment.case import Case
@@ -23,18 +24,19 @@ from netsim.analysis.experiment.stopping import LOAD, PROBE, RUNS_TO_AVERAGE, St
 from netsim.analysis.failures.resolving import find_same_case
 from netsim.analysis.failures.screening import Screener
 from netsim.analysis.failures.thresholds import has_matrix_thresholds
-from netsim.analysis.plan.deficits import InconclusiveMonth, Overload, UnprovenLoad
+from netsim.analysis.plan.deficits import MIN_RELIEF, InconclusiveMonth, Overload, UnprovenLoad
 from netsim.analysis.plan.purchase_variants import (
     evens_load,
     iter_cheaper_plans,
     iter_topped_up_plans,
 )
-from netsim.analysis.recommend.change import ScenarioChange, join_changes
+from netsim.analysis.recommend.change import ScenarioChange, add_change, join_changes
 from netsim.analysis.recommend.goals import NPlus, iter_crashes, iter_thresholds, verify_matrix
 from netsim.analysis.recommend.load_generator import edits_load_generator
 from netsim.analysis.recommend.lossless import iter_lossless_updates
 from netsim.analysis.recommend.search import Changes, ChangeSearch, Goal
 from netsim.analysis.recommend.violations import Violations, list_causes_to_fix
+from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.network.demand import compute_demand
@@ -47,6 +49,14 @@ MAX_CHANGES = 30
 MAX_ROUNDS = 8
 #: The fewest new nodes and replicas are found to within these fractions.
 COST_TOLERANCE, REPLICA_TOLERANCE = 0.08, 0.4
+
+
+class _EventGoal(NamedTuple):
+    """The goal to survive an event. `compute_peak` gives the utilization that a crash leaves."""
+
+    row: FailureCase
+    goal: Goal[Any]
+    compute_peak: Callable[[Changes], float] | None = None
 
 
 @dataclass
@@ -78,9 +88,6 @@ class PurchaseSearch:
     events: dict[str, FailureCase] = field(default_factory=dict)
     unmet: Any = None
     unmet_event: FailureCase | None = None
-    #: The goal that is being pursued, if it is that of an event.
-    _event_goal: Goal[Any] | None = None
-    _may_only_even_load: bool = False
     _met: list[Goal[Any]] = field(default_factory=list)
 
     @cached_property
@@ -89,25 +96,19 @@ class PurchaseSearch:
             self.on_step(message("fix.trying", change=change.title))
 
         apply = self.today.at_load(self.load).with_changes
-        return ChangeSearch(apply, veto=self._veto, on_try=announce)
+        return ChangeSearch(apply, veto=partial(self._veto, None), on_try=announce)
 
-    def _veto(self, earlier: Changes, change: ScenarioChange) -> Message | None:
+    def _veto(
+        self, event_goal: Goal[Any] | None, earlier: Changes, change: ScenarioChange
+    ) -> Message | None:
         """A plan changes neither the clients nor, for mere capacity, where services may run."""
-        paths = change.values_by_key_path
         if change.cli_additions:
             return message("veto.new_service")
-        if self._may_only_even_load and not evens_load(change):
-            return message("veto.purchase")
         if edits_load_generator(self.today.system, change.cli_overrides):
             return message("veto.clients")
-        moves = any(path[2:] == ("placement", "constraints") for path in paths)
-        return message("veto.constraints") if moves and not self._strands_tasks(earlier) else None
-
-    def _strands_tasks(self, changes: Changes) -> bool:
-        """Return whether the current event leaves a task without a node that may run it."""
-        found = self._search.recall(self._event_goal, changes) if self._event_goal else None
-        unmet = found.unmet if isinstance(found, Violations) else ()
-        return any(code == "no_suitable_node" for x in unmet for code, _ in list_causes_to_fix(x))
+        moves = any(path[2:] == ("placement", "constraints") for path in change.values_by_key_path)
+        found = self._search.recall(event_goal, earlier) if moves and event_goal else None
+        return message("veto.constraints") if moves and not _strands_tasks(found) else None
 
     @cached_property
     def _probe(self) -> Goal[Overload]:
@@ -150,13 +151,10 @@ class PurchaseSearch:
 
     def _find_cheaper_plan(self) -> Changes | None:
         """Return a plan that buys clearly less, and sustains the load with one more free change."""
-        search = self._search
-        self._may_only_even_load = True
+        search = self._search.restrict(_veto_uneven_load)
         starts = iter_cheaper_plans(self.today.system, self.changes)
         plans = (search.improve(self._held, start, 1) for start in starts)
-        found = next(filter(partial(search.meets, self._held), plans), None)
-        self._may_only_even_load = False
-        return found
+        return next(filter(partial(search.meets, self._held), plans), None)
 
     def _drop_needless_steps(self) -> None:
         """Leave out each step that only the fewer runs of the search have seemed to need."""
@@ -172,7 +170,7 @@ class PurchaseSearch:
         without = self.changes
         for _ in range(MAX_ROUNDS):
             earlier = self.changes
-            is_met = all(self._meet(goal, event) for event, goal in self._iter_event_goals())
+            is_met = all(self._meet(each.goal, each) for each in self._iter_event_goals())
             if not (is_met and self._meet(self._plain)):
                 self.changes = without
                 return False
@@ -194,34 +192,36 @@ class PurchaseSearch:
     def _meet(
         self,
         goal: Goal[Any],
-        event: FailureCase | None = None,
+        event: _EventGoal | None = None,
         *,
         is_trimmed: bool = True,
         or_narrowly: bool = False,
     ) -> bool:
         search = self._search
         earlier = self.changes
-        self._event_goal = goal if event else None
-        self._improve(goal)
+        self._improve(goal, event)
         found = search.assess(goal, self.changes)
         if not (found and (found.is_met or (or_narrowly and found.is_within_limits))):
-            self.unmet, self.unmet_event = found, event
+            self.unmet, self.unmet_event = found, event and event.row
             return False
         if self.changes == earlier and is_trimmed:
             return True
         known = {key for each in earlier for key in each.cli_overrides}
         for key in (key for each in self.changes for key in each.cli_overrides):
             if event and key not in known:
-                self.events[key] = event
+                self.events[key] = event.row
         self._met.append(goal)
         self._trim(earlier if is_trimmed else ())
         return True
 
-    def _improve(self, goal: Goal[Any]) -> None:
-        """Try each change once. Only if that is not enough, try the futile ones again."""
-        for tries_again in (False, True):
-            self._search.tries_again = tries_again
-            self.changes = self._search.improve(goal, self.changes, MAX_CHANGES)
+    def _improve(self, goal: Goal[Any], event: _EventGoal | None = None) -> None:
+        """Try each likely change once. Only if that is not enough, try all of them again."""
+        search = replace(self._search, veto=partial(self._veto, event and goal))
+        first = replace(search, tries_again=False)
+        if event and event.compute_peak:
+            first = first.restrict(partial(_veto_same_overload, event.compute_peak))
+        for each in (first, search):
+            self.changes = each.improve(goal, self.changes, MAX_CHANGES)
 
     def _trim(self, trimmed: Changes) -> None:
         """Leave out what no goal needs, and buy no more nodes than they need.
@@ -280,7 +280,7 @@ class PurchaseSearch:
         rule = self.runner.choose_rule(base, None, Stopping())
         return take_until_failure(iter_thresholds(self.runner, base, rule))
 
-    def _iter_event_goals(self) -> Iterator[tuple[FailureCase, Goal[Any]]]:
+    def _iter_event_goals(self) -> Iterator[_EventGoal]:
         """Yield a goal for each event. Those that no hardware can help come first."""
         goals = self.goals
         spares = NPlus(goals.n_plus, goals.accept, goals.spine_down, goals.zone_down)
@@ -293,11 +293,23 @@ class PurchaseSearch:
             for case in sorted(cases, key=partial(_rank_risk, screener)):
                 row = case.description
                 self.on_step(message("fix.simulating", kind=row.kind, target=row.target))
-                yield row, Goal(partial(self._run_event, spares, index, case), Violations, rule, ())
+                goal = Goal(partial(self._run_event, spares, index, case), Violations, rule, ())
+                yield _EventGoal(row, goal, partial(self._compute_peak, peak, case))
         if goals.zero_downtime:
             base = self._search.apply(self.changes)
             original = self.runner.decide(base)
-            yield from iter_lossless_updates(self.runner, goals.accept, original)
+            yield from starmap(
+                _EventGoal, iter_lossless_updates(self.runner, goals.accept, original)
+            )
+
+    def _compute_peak(self, peak: Experiment, case: Case, changes: Changes) -> float:
+        """Return the calculated utilization of the busiest resource that an event leaves."""
+        changed = peak.on(self._search.apply(changes))
+        if check_deployment(changed):  # Its goal names the obstacle without a run.
+            return 0.0
+        model = self.runner.models.get(changed.loaded)
+        same = find_same_case(case, model, peak.pilot)
+        return Screener(model, compute_demand(model)).predict(same).screening.utilization
 
     def _list_peaks(self, changed: Experiment) -> list[Experiment]:
         return [x for x in select_held_peaks(self.runner.list_peaks(changed)) if x.length]
@@ -319,6 +331,27 @@ def group_into_steps(changes: Changes) -> list[Changes]:
     groups = [tuple(each) for each in alike.values()]
     groups.sort(key=lambda group: any(each.cost != "free" for each in group))
     return groups + [(each,) for each in changes if each.cost == "hardware"]
+
+
+def _strands_tasks(found: object) -> bool:
+    """Return whether an assessed event leaves a task without a node that may run it."""
+    unmet = found.unmet if isinstance(found, Violations) else ()
+    return any(code == "no_suitable_node" for x in unmet for code, _ in list_causes_to_fix(x))
+
+
+def _veto_uneven_load(earlier: Changes, change: ScenarioChange) -> Message | None:
+    return None if evens_load(change) else message("veto.purchase")
+
+
+def _veto_same_overload(
+    compute_peak: Callable[[Changes], float], earlier: Changes, change: ScenarioChange
+) -> Message | None:
+    """A collapse is the costliest run of all, and it has a cause in nearly every setting."""
+    before = compute_peak(earlier)
+    if before < SATURATED_UTILIZATION:
+        return None
+    has_room = MIN_RELIEF * compute_peak(add_change(earlier, change)) < before
+    return None if has_room else message("veto.overload")
 
 
 def _rank_risk(screener: Screener, case: Case) -> tuple[bool, float]:

@@ -42,6 +42,8 @@ Changes = tuple[ScenarioChange, ...]
 OnTry = Callable[[ScenarioChange], None]
 #: Receives each change that is not tested, and the reason.
 OnVeto = Callable[[ScenarioChange, Message], None]
+#: Returns why a change may not be added to the earlier ones, or None.
+Veto = Callable[[Changes, ScenarioChange], Message | None]
 #: The most settings, and the most purchases, that are simulated for one step.
 MAX_TRIES = 10
 #: The most steps toward a goal of `fix` or `plan`, and those that complete a recommendation.
@@ -199,7 +201,7 @@ class ChangeSearch:
 
     apply: Callable[[Changes], Experiment]
     stop: Callable[[], bool] = lambda: False
-    veto: Callable[[Changes, ScenarioChange], Message | None] = _veto_later_client_change
+    veto: Veto = _veto_later_client_change
     on_try: OnTry = lambda change: None
     runner: Runner | None = None
     on_veto: OnVeto = lambda change, reason: None
@@ -212,6 +214,10 @@ class ChangeSearch:
     #: Each goal with the keys of a change that has not helped it, whatever their values were.
     _in_vain: set[tuple[object, ...]] = field(default_factory=set)
     _reasons: dict[str, Goal[Any]] = field(default_factory=dict)
+
+    def restrict(self, veto: Veto) -> ChangeSearch:
+        """Return a search with a further veto. Both share what they find."""
+        return replace(self, veto=lambda *args: self.veto(*args) or veto(*args))
 
     def remember(self, goal: Goal[AssessmentT], changes: Changes, known: AssessmentT) -> None:
         """Use an existing assessment instead of simulating the goal with these changes."""
