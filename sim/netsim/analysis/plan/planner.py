@@ -12,6 +12,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from functools import partial
 
 from netsim.analysis.answer.max_load import prepare_search
 from netsim.analysis.capacity.bisection import (
@@ -257,25 +258,41 @@ class CapacityPlanner:
         current = base.system.nodes[group].count
 
         failures: dict[float, Violations] = {}
+        verified: dict[float, SearchPointVerdict] = {}
+        probed: dict[float, SearchPointVerdict] = {}
+        one_run = self.rule.at_most(1)._replace(may_extend=False, expected="pass")
 
         def evaluate(at: float) -> SearchPointVerdict:
-            if _has_stalled(failures, at):
-                return SearchPointVerdict("fail")
             found = self.evaluate_node_count(base, group, at)
             worst = find_worst(found)
             if worst.runs and worst.point_status == "fail" and at >= current:
                 failures[at] = Violations(found)
-            return to_point_verdict(worst)
+            verified[at] = to_point_verdict(worst)
+            return verified[at]
+
+        def steer(at: float) -> SearchPointVerdict:
+            """Until a count is in doubt, one run that passes sends the search on."""
+            if known := verified.get(at) or probed.get(at):
+                return known
+            if _has_stalled(failures, at):
+                return SearchPointVerdict("fail")
+            if not verified:
+                first = find_worst(self.evaluate_node_count(base, group, at, one_run))
+                if first.point_status == "pass":
+                    return probed.setdefault(at, to_point_verdict(first))
+            return evaluate(at)
 
         max_count = self._compute_max_node_count(base.system, current)
         space = SearchSpace(max_count, 1, 0.0, steps_per_unit=1)
-        edge = find_pass_fail_boundary(evaluate, space, [current])
+        search = partial(find_pass_fail_boundary, steer, space, [current])
+        while (edge := search()).passing_bound and edge.passing_bound not in verified:
+            evaluate(edge.passing_bound)
         self._conclude(edge)
         # The search assumes that more nodes never hurt, but they can change the placement.
         count = edge.passing_bound
         tried = [point.at or 0 for point in self.evaluated_points]
         more = space.clamp(2 * (count or 0))
-        if count and more > max(tried) and evaluate(more).status == "fail":
+        if count and more > max(tried) and steer(more).status == "fail":
             self.non_monotonic_pairs = [(count, more)]
             self.notes.append(message("analysis.not_monotone", passes=count, fails=more))
         if edge.end_reason == "all_pass":
@@ -307,7 +324,9 @@ class CapacityPlanner:
         task_count = sum(each.initial_task_count for each in services)
         return min(limit, current + task_count + 2 * spares)
 
-    def evaluate_node_count(self, base: Experiment, group: str, at: float) -> list[Evidence]:
+    def evaluate_node_count(
+        self, base: Experiment, group: str, at: float, rule: StoppingRule | None = None
+    ) -> list[Evidence]:
         """Verify the scenario with `at` nodes in a group, and record the outcome."""
         variant, original_names = resize_group(base.system, group, round(at))
         if isinstance(variant, Message):
@@ -322,7 +341,7 @@ class CapacityPlanner:
                     f"threshold '{text}' names a node that the plan removes: use a wildcard, as in "
                     "worker-*"
                 ) from None
-        found = verify(self.runner, base.with_system(variant), self.rule, self.goal)
+        found = verify(self.runner, base.with_system(variant), rule or self.rule, self.goal)
         self._record(at, found, original_names)
         return found
 

@@ -58,8 +58,8 @@ not_monotone: >-
   The scenario passes at {{ passes | number }} but fails at {{ fails | number }}, so there is no
   single boundary between passing and failing.
 too_few_runs: >-
-  {{ runs | plural("run") }} per point did not reach the requested precision. Increase --max-runs
-  or the scenario's duration.
+  Up to {{ runs | plural("run") }} per point did not reach the requested precision. Increase the
+  scenario's duration, or --max-runs.
 next_limit: "A second limit is close: {{ reason }}."
 undecided_point: "Some points are inconclusive: {{ reason }}."
 
