@@ -11,13 +11,15 @@ import netsim
 from netsim.analysis.plan.result import PlanPoint, PlanQuestion, PlanSummary
 from netsim.analysis.sweep.result import ParameterEffect, SensitivityRanking, SweepPoint
 from netsim.core.messages import message
+from netsim.report.presentation.capacity import MAX_SLOWDOWNS_PER_KIND
 from netsim.report.text.check import render_check
 from netsim.report.text.compare import render_comparison_markdown, render_comparison_text
 from netsim.report.text.imports import render_import
-from netsim.report.text.plan import describe_verdict, render_plan_text
+from netsim.report.text.plan import describe_verdict, list_plan_notes, render_plan_text
 from netsim.report.text.sweep import render_sweep_text
 from netsim.report.text.trace import render_trace
 from netsim.report.text.verify import render_verification_text
+from netsim.results.schema.summary import Slowdown
 from tests.analysis.sample_results import (
     change_sweep,
     make_plan,
@@ -129,6 +131,31 @@ def test_check_of_stack_file(snapshot: SnapshotAssertion) -> None:
 
 def test_import_summary(snapshot: SnapshotAssertion) -> None:
     assert render_import(netsim.import_stack("stack.yml"), "swarm.yaml", ["nodes"]) == snapshot
+
+
+def test_import_lists_each_input_that_its_file_marks_as_assumed() -> None:
+    Path("stack.yml").write_text(
+        "services:\n"
+        "  web: {image: shop/web, environment: {API_URL: 'http://api'}, ports: ['80:80']}\n"
+        "  api: {image: shop/api}\n"
+    )
+    imported = netsim.import_stack("stack.yml")
+
+    text = render_import(imported, "swarm.yaml", [], verbose=True)
+
+    assert "services.web.calls[to=api].share" in text
+    assert f"{len(imported.assumptions)} assumed inputs" in text
+
+
+def test_plan_names_the_other_places_of_a_slowdown_in_one_note() -> None:
+    names = [f"api-{number}" for number in range(4)]
+    slowdowns = [Slowdown.at(name, message("analysis.steady_state_only")) for name in names]
+    point = make_plan().points[-1].model_copy(update={"slowdowns": slowdowns})
+
+    notes = list(list_plan_notes(make_plan().model_copy(update={"limited_by": point, "notes": ()})))
+
+    assert len(notes) == MAX_SLOWDOWNS_PER_KIND < len(names)
+    assert [name for name in names if name in notes[-1]] == names[len(notes) :]
 
 
 def test_trace_from_outside(snapshot: SnapshotAssertion) -> None:

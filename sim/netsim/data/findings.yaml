@@ -233,13 +233,13 @@ stack:
     fix: On a swarm with several nodes, keep the labels under deploy.labels, run Traefik on a manager, and then switch to its swarm provider.
   pinned-data:
     title: Data store is pinned by a hostname or label
-    short: "{} is pinned, so it is down while its node is"
+    short: "If its node fails, {} stays down: it is pinned"
     harm: lasting_outage
     why: The constraint keeps the service with its data, so Swarm cannot move it when that node fails.
     fix: Replicate the data to a second node, or use shared storage.
   pinned-service:
     title: Service is pinned by a hostname or label
-    short: "{} is pinned, so it is down while its node is"
+    short: "If its node fails, {} stays down: it is pinned"
     harm: lasting_outage
     why: A constraint on a hostname, or on a label that only one node has, leaves Swarm no other node for the task.
     fix: If the service can run elsewhere, let its constraints match a second node.

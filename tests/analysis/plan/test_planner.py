@@ -107,6 +107,28 @@ def test_min_nodes_warns_if_twice_as_many_fail(monkeypatch: pytest.MonkeyPatch) 
     assert list_notes(planner) == ["analysis.not_monotone"]
 
 
+def test_min_nodes_is_steered_by_single_runs_but_verified_by_all(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """A single run passes from 12 nodes on, and the full number of runs only from 15."""
+    asked = []
+
+    def verify(_: object, variant: Experiment, rule: StoppingRule, *__: object) -> list[Evidence]:
+        count = variant.system.nodes["worker"].count
+        asked.append((count, rule.runs))
+        return [make_evidence(variant, 3, 0.5 if count >= (12 if rule.runs == 1 else 15) else 2)]
+
+    monkeypatch.setattr(planner_module, "verify", verify)
+    planner = make_planner(lambda _: 0)
+    base = BASE.with_changes([change_node_count(BASE.system, "worker", 40)])
+
+    summary = planner.find_min_nodes(base, "worker")
+
+    assert (summary.value, summary.low, summary.high) == (15, 15, 15)
+    assert (15, planner.rule.runs) in asked
+    assert [runs for count, runs in asked if count == 40] == [1]
+
+
 # Four times the nodes do not help. With spares, they grow by one for the task, and two per crash.
 @pytest.mark.parametrize(("n_plus", "most"), [(0, 4 * 4), (3, 4 + 1 + 6)])
 def test_impossible_node_count_is_explained_by_the_largest_swarm(

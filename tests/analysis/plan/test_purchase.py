@@ -17,6 +17,7 @@ from netsim.analysis.loading import loads
 from netsim.analysis.plan.purchase_variants import iter_cheaper_plans, iter_topped_up_plans
 from netsim.analysis.recommend.change import change_node_count
 from netsim.analysis.recommend.rebalancing import list_rebalancing_notes
+from netsim.analysis.recommend.search import ChangeSearch
 from netsim.report.html.plan_page import render_plan
 from netsim.report.text.plan import describe_verdict
 
@@ -186,6 +187,27 @@ def test_accepted_store_in_each_zone_does_not_hide_an_overload(load: float, stat
     scenario = netsim.load(write_shop(), netsim.Overrides(values, add=added, load=load))
 
     assert netsim.run(scenario, effort="verdict").thresholds[1].status == status
+
+
+@pytest.mark.full
+def test_zone_that_overloads_the_others_gets_nodes_before_any_setting_is_tried(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """At 2.5 times the load, web needs 5 CPUs, and two zones have 4."""
+    tried = []
+    try_batch = ChangeSearch._try_batch
+
+    def record(search, goal, changes, batch):
+        if goal.stopped == ():  # The goal of a crash.
+            tried.extend(batch)
+        return try_batch(search, goal, changes, batch)
+
+    monkeypatch.setattr(ChangeSearch, "_try_batch", record)
+    load = netsim.Overrides({"services.web.replicas": 18}, load=2.5)
+
+    found = netsim.plan(write_shop(), overrides=load, zone_down=True, accept=["db"])
+
+    assert (found.status, tried[0].cost) == ("pass", "hardware")
 
 
 @pytest.mark.full
