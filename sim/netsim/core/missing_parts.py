@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import traceback
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from typing import Literal
 
@@ -92,6 +92,17 @@ def contain_errors(kind: PartKind, name: str) -> Iterator[None]:
         if collector is None or is_invalid_option:
             raise
         collector.add(kind, name, error)
+
+
+@contextmanager
+def discard_errors() -> Iterator[None]:
+    """End a block at its first exception, and record nothing. No result may need that block."""
+    token = _collector.set(None)
+    try:
+        with suppress(Exception):
+            yield
+    finally:
+        _collector.reset(token)
 
 
 def list_missing_parts() -> tuple[MissingPart, ...]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import fields
+from dataclasses import fields, replace
 from functools import cache
 from itertools import permutations
 from typing import Any
@@ -14,11 +14,13 @@ import netsim
 from netsim.analysis.answer.plan import STEPS, select_steps
 from netsim.analysis.experiment.budget import Share, spend
 from netsim.analysis.experiment.effort import EFFORTS, Effort
+from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.loading import loads
 from netsim.analysis.run import open_run
 from netsim.report.presentation import build_run_view
 from netsim.simulation.runner import executor
+from netsim.simulation.runner.cache import RunCache
 from tests.analysis.experiments import set_effort
 from tests.analysis.failures.scenarios import SHOP
 from tests.results.made_up import make_model
@@ -148,14 +150,37 @@ def test_rates_add_nothing_to_the_budget(monkeypatch: pytest.MonkeyPatch) -> Non
 
 
 @pytest.mark.full
-def test_worst_row_beside_the_max_load_changes_no_result(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.usefixtures("run_cache")
+def test_steps_side_by_side_change_no_result(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(executor, "MIN_WORKER_CALL_S", 0)
-    one, two = (netsim.Execution(jobs=jobs, cache=False) for jobs in (1, 2))
+    one, two = (netsim.Execution(jobs=jobs, cache=jobs > 1) for jobs in (1, 2))
 
     results = [run(effort="quick", execution=each) for each in (one, two)]
 
     assert results[0].summary == results[1].summary
     assert results[0].manifest.work_s == results[1].manifest.work_s
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("run_cache")
+def test_prefetched_run_is_simulated_once_and_charged_only_when_needed() -> None:
+    base = Experiment(loads(SHOP))
+    other_seed = replace(base, seed_offset=1)
+    alone = Runner()
+    expected = alone.decide(base), alone.work_s, alone.decide(other_seed), alone.work_s
+
+    def later(runner: Runner) -> None:
+        runner.decide(other_seed)
+        raise ValueError("an error there costs nothing")
+
+    with executor.Executor(2, call_time_s=1) as workers:
+        runner = Runner(workers, cache=RunCache())
+        runner.prefetch_during(lambda: runner.decide(base), later)
+        assert (runner.runs, runner.work_s, len(runner.cache.missed)) == (1, expected[1], 2)
+        with mock.patch.object(workers, "call", side_effect=AssertionError):
+            found = runner.decide(other_seed)
+
+    assert (found.checks, runner.work_s) == (expected[2].checks, expected[3])
 
 
 @pytest.mark.full

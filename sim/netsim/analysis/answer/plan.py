@@ -5,6 +5,7 @@ from __future__ import annotations
 import operator
 from collections.abc import Callable, Collection, Sequence
 from contextlib import nullcontext
+from dataclasses import replace
 from functools import partial
 from itertools import groupby
 
@@ -14,7 +15,7 @@ from netsim.analysis.answer.guesses import GUESSES
 from netsim.analysis.answer.max_load import MAX_LOAD
 from netsim.analysis.answer.node_loss import NODE_LOSS
 from netsim.analysis.answer.other_values import OTHER_VALUES
-from netsim.analysis.answer.possible_problems import POSSIBLE_PROBLEMS
+from netsim.analysis.answer.possible_problems import POSSIBLE_PROBLEMS, seek_row_recommendations
 from netsim.analysis.answer.present_problems import FINAL_STATE, PRESENT_PROBLEMS
 from netsim.analysis.answer.redundancy import REDUNDANCY
 from netsim.analysis.answer.saving import SAVING
@@ -113,6 +114,12 @@ def run_steps(
             if is_announced:
                 on_step(step)
 
+    def prefetch(runner: Runner) -> None:
+        with spend(POSSIBLE_PROBLEMS.share):
+            seek_row_recommendations(replace(answer, runner=runner))
+
+    if POSSIBLE_PROBLEMS in steps:
+        answer.prefetch = prefetch
     for is_parallel, group in groupby(steps, (*_BESIDE_MATRIX, *MATRIX_STEPS).__contains__):
         found = list(group)
         if not (is_parallel and _may_start_matrix_early(answer)):

@@ -167,8 +167,13 @@ def _lacks_room_for_lost_zone(answer: Answer, limit: CapacityLimit) -> bool:
     return (limit.found.factor.low or 0) < max(growth, default=0)
 
 
-def _run(answer: Answer) -> None:
+def seek_row_recommendations(answer: Answer) -> None:
+    """Add the problems of the rows so far to an answer, with their recommendations."""
     seek_recommendations(answer, _iter_rows(answer))
+
+
+def _run(answer: Answer) -> None:
+    seek_row_recommendations(answer)
     _explain_first_row(answer)
     seek_recommendations(answer, _iter_limits(answer))
 

@@ -38,6 +38,7 @@ class Answer:
         wants_all_figures: Whether every row of the failure matrix must run at the full load.
         events: If given, only these events get a row.
         on_row: See `FailureMatrix`.
+        prefetch: Asks a runner for the runs that the steps after the matrix will probably need.
         verdict: The evidence of `Runner.iter_verdict`.
         summary: The conclusions so far, without the failure matrix and the defaults.
         limits: The max load, and then that without the workloads which fail at any load.
@@ -56,6 +57,7 @@ class Answer:
     wants_all_figures: bool = False
     events: Sequence[EventPattern] = ()
     on_row: Callable[[FailureImpact, int, int], None] | None = None
+    prefetch: Callable[[Runner], None] = lambda runner: None
     verdict: list[Evidence] = field(default_factory=list)
     summary: Summary = field(default_factory=Summary)
     limits: list[CapacityLimit] = field(default_factory=list)

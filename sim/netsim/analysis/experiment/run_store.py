@@ -13,12 +13,14 @@ from __future__ import annotations
 
 import hashlib
 import math
+import operator
 from collections import deque
 from collections.abc import Callable, Hashable, Iterator, Sized
 from contextlib import contextmanager
+from copy import copy, deepcopy
 from dataclasses import dataclass, field, replace
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any, Self, TypeVar
 from weakref import WeakValueDictionary
 
 from netsim.analysis.experiment.budget import Ledger
@@ -31,6 +33,7 @@ from netsim.analysis.experiment.observation import (
 )
 from netsim.core.digests import DigestCache
 from netsim.core.errors import Interrupted, NetsimError
+from netsim.core.missing_parts import discard_errors
 from netsim.core.paging import Pageable, PagedMapping, PagedSequence, Pager
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import RunRecord
@@ -94,6 +97,7 @@ class RunStore:
         self._latest = deque[object]()
         self.ledger = Ledger()
         self._pager = Pager()
+        self._may_start: Callable[[], bool] = lambda: True
 
     @property
     def work_s(self) -> float:
@@ -123,6 +127,34 @@ class RunStore:
         finally:
             self.ledger.grant(self.work_s - started_s - EFFORTS["full"].budget_s)
 
+    def prefetch_during(self, work: Callable[[], None], later: Callable[[Self], None]) -> None:
+        """Do some work, while idle workers fill the cache with the runs that `later` asks for.
+
+        That gets a copy of this store with its own budget, so it changes no result. It ends at the
+        first run that it wants after the work is done.
+        """
+        if not (self.cache and self.executor.uses_workers):
+            work()
+            return
+        is_done = False
+
+        def work_and_finish() -> None:
+            nonlocal is_done
+            work()
+            is_done = True
+
+        def prefetch() -> None:
+            if is_done:
+                return
+            other = copy(self)
+            other.ledger = deepcopy(self.ledger)
+            other._kept, other._latest = self._kept.copy(), deque()
+            other._may_start = lambda: not is_done
+            with discard_errors():
+                later(other)
+
+        self.executor.map(operator.call, [work_and_finish, prefetch])
+
     def create_job(self, experiment: Experiment, model: Model) -> SimulationJob:
         """Return the job for an experiment's runs, and fit the executor to its swarm."""
         size = len(model.nodes) + len(model.tasks)
@@ -151,6 +183,8 @@ class RunStore:
             self.on_progress()
             return self.stop() or is_late()
 
+        if not self._may_start():
+            raise NoRunError
         self.page_out()
         simulate = partial(simulate_replication, job, index, self.executor, should_stop)
         if self.cache and not should_stop():

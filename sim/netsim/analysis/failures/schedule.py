@@ -23,6 +23,7 @@ from typing import get_args
 
 from netsim.analysis.experiment.budget import FRACTIONS, Share
 from netsim.analysis.experiment.effort import EFFORTS
+from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import RUNS_TO_AVERAGE, StoppingRule
 from netsim.analysis.failures.extent import choose_load_share, estimate_work_s, fit_load_share
 from netsim.analysis.failures.matrix import FailureMatrix
@@ -40,8 +41,16 @@ BATCH_SIZE = 2
 MAX_REQUESTED_WORK_S = EFFORTS["full"].budget_s
 
 
-def simulate_all_rows(matrix: FailureMatrix, *, at_full_load: bool = False) -> None:
-    """Give each case a figure. Beyond `Effort.budget_tasks`, some may be left over."""
+def simulate_all_rows(
+    matrix: FailureMatrix,
+    *,
+    at_full_load: bool = False,
+    later: Callable[[Runner], None] = lambda runner: None,
+) -> None:
+    """Give each case a figure. Beyond `Effort.budget_tasks`, some may be left over.
+
+    The repeats leave workers idle, which start on the runs of what comes `later`.
+    """
     effort = matrix.runner.effort
     if at_full_load or effort.is_thorough:
         simulate_in_full(matrix, matrix.series)
@@ -50,8 +59,12 @@ def simulate_all_rows(matrix: FailureMatrix, *, at_full_load: bool = False) -> N
     lacking = _select_affordable(matrix, lacking)
     share = choose_load_share(lacking, effort.rows_s)
     twins = _pair_zones_with_leader(lacking) if share < 1 else {}
-    repeats = _Repeats(matrix)
     _simulate_first_runs(matrix, [series for series in lacking if series not in twins], share)
+    matrix.runner.prefetch_during(partial(_refine, matrix, twins, share), later)
+
+
+def _refine(matrix: FailureMatrix, twins: Mapping[CaseSeries, CaseSeries], share: float) -> None:
+    repeats = _Repeats(matrix)
     repeats.run()
     for with_leader, without in twins.items():
         if without.row.is_ongoing:  # An election adds nothing to that.
