@@ -20,7 +20,6 @@ from netsim.analysis.capacity.bisection import (
     SearchResult,
     SearchSpace,
     find_pass_fail_boundary,
-    to_point_verdict,
 )
 from netsim.analysis.capacity.caveats import list_unsearched_thresholds
 from netsim.analysis.capacity.result import MaxLoad
@@ -33,6 +32,7 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.judging import reject
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import LOAD, POINT, Stopping, StoppingRule
+from netsim.analysis.plan.node_search import NodeSearch
 from netsim.analysis.plan.result import PlanPoint, PlanStatus, PlanSummary
 from netsim.analysis.recommend.goals import (
     NPlus,
@@ -45,7 +45,7 @@ from netsim.analysis.recommend.goals import (
     verify_matrix,
 )
 from netsim.analysis.recommend.node_counts import resize_group
-from netsim.analysis.recommend.violations import Violations, list_causes_to_fix
+from netsim.analysis.recommend.violations import list_causes_to_fix
 from netsim.analysis.result_base import get_hostnames
 from netsim.core.errors import EngineError, Interrupted
 from netsim.core.messages import Message, message
@@ -62,8 +62,6 @@ from netsim.scenario.thresholds import (
 
 # The search stays within this factor of the scenario's node count.
 MAX_NODE_COUNT_FACTOR = 64
-#: If this many times the nodes do not help at all, the limit is elsewhere.
-STALL_FACTOR = 4
 #: If updates fail requests at the max load, loads down to this many times less are tried, and the
 #: limit is found within this fraction. Each load needs several runs of every update.
 UPDATE_LOAD_RANGE, UPDATE_TOLERANCE = 16, 0.1
@@ -106,13 +104,6 @@ def get_scalable_load(scenario: Scenario, name: str) -> float:
     raise EngineError(
         f'--max-load needs a workload with "rate" or "users", but {name} is a bulk transfer'
     )
-
-
-def _has_stalled(failures: Mapping[float, Violations], count: float) -> bool:
-    """Return whether four times the nodes have not helped, so that a higher count cannot either."""
-    most = max(failures, default=0)
-    fewer = max((each for each in failures if STALL_FACTOR * each <= most), default=None)
-    return bool(fewer and count > most and not failures[most].improves_on(failures[fewer]))
 
 
 @dataclass
@@ -256,43 +247,17 @@ class CapacityPlanner:
     def find_min_nodes(self, base: Experiment, group: str) -> PlanSummary:
         """Find the smallest number of nodes in a node group that meets all thresholds."""
         current = base.system.nodes[group].count
-
-        failures: dict[float, Violations] = {}
-        verified: dict[float, SearchPointVerdict] = {}
-        probed: dict[float, SearchPointVerdict] = {}
-        one_run = self.rule.at_most(1)._replace(may_extend=False, expected="pass")
-
-        def evaluate(at: float) -> SearchPointVerdict:
-            found = self.evaluate_node_count(base, group, at)
-            worst = find_worst(found)
-            if worst.runs and worst.point_status == "fail" and at >= current:
-                failures[at] = Violations(found)
-            verified[at] = to_point_verdict(worst)
-            return verified[at]
-
-        def steer(at: float) -> SearchPointVerdict:
-            """Until a count is in doubt, one run that passes sends the search on."""
-            if known := verified.get(at) or probed.get(at):
-                return known
-            if _has_stalled(failures, at):
-                return SearchPointVerdict("fail")
-            if not verified:
-                first = find_worst(self.evaluate_node_count(base, group, at, one_run))
-                if first.point_status == "pass":
-                    return probed.setdefault(at, to_point_verdict(first))
-            return evaluate(at)
-
         max_count = self._compute_max_node_count(base.system, current)
         space = SearchSpace(max_count, 1, 0.0, steps_per_unit=1)
-        search = partial(find_pass_fail_boundary, steer, space, [current])
-        while (edge := search()).passing_bound and edge.passing_bound not in verified:
-            evaluate(edge.passing_bound)
+        simulate = partial(self.evaluate_node_count, base, group)
+        search = NodeSearch(self.runner, simulate, self.rule, current)
+        edge = search.run(space)
         self._conclude(edge)
         # The search assumes that more nodes never hurt, but they can change the placement.
         count = edge.passing_bound
         tried = [point.at or 0 for point in self.evaluated_points]
         more = space.clamp(2 * (count or 0))
-        if count and more > max(tried) and steer(more).status == "fail":
+        if count and more > max(tried) and search.judge(more).status == "fail":
             self.non_monotonic_pairs = [(count, more)]
             self.notes.append(message("analysis.not_monotone", passes=count, fails=more))
         if edge.end_reason == "all_pass":
