@@ -191,6 +191,19 @@ def test_promtool_accepts_and_stores_every_sample(out: Path) -> None:
     assert stored == sum(not line.startswith("#") for line in lines)
 
 
+@pytest.mark.slow
+def test_shortened_run_ends_at_the_time_of_the_export(
+    result: netsim.Result, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("netsim.cli.export.time", SimpleNamespace(time=lambda: 1000))
+    longer = build_model(loads(SCENARIO.replace("duration: 1s", "duration: 60s")))
+
+    write_exports([ExportFormat.OPENMETRICS], longer, result, tmp_path)
+
+    families = text_string_to_metric_families((tmp_path / "metrics.txt").read_text())
+    assert 999 <= max(float(x.timestamp) for each in families for x in each.samples) <= 1000
+
+
 def test_export_requires_an_output_directory(tmp_path: Path) -> None:
     (tmp_path / "shop.yaml").write_text(SCENARIO)
 

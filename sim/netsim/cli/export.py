@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 
 from netsim.cli.errors import print_warning
 from netsim.cli.output import write_output
-from netsim.core.time_units import PS_PER_S
 
 if TYPE_CHECKING:
     from netsim.network.model.entities import Model
@@ -30,7 +29,7 @@ def write_exports(
     formats: Collection[ExportFormat], model: Model, result: ResultData, directory: Path
 ) -> None:
     """Write a result as traces or metrics, dated so that its measured period has just ended."""
-    start_unix_s = int(time.time() - model.scenario.duration / PS_PER_S)
+    start_unix_s = int(time.time() - result.setup.duration_s)
     if ExportFormat.OPENMETRICS in formats:
         from netsim.report.export.openmetrics import format_openmetrics
 
