@@ -137,6 +137,17 @@ def test_entry_follows_its_call_and_ends_with_a_deleted_part(settings, part, mar
     assert paths == ([marked] if marked else [])
 
 
+@pytest.mark.parametrize(
+    ("second", "counts"),
+    [("to: web/b", False), ("to: web, route: /b", False), ("to: auth", False), ("to: web", True)],
+)
+def test_share_of_a_route_counts_only_while_a_client_names_none(second, counts) -> None:
+    text = CALLERS % ("routes: {/a: {}, /b: {}}", "routes./a")
+    load = "load: {a: {from: api, to: web/a, rate: 1/s}, b: {from: api, %s, rate: 1/s}}"
+
+    assert bool(loads(text + load % second).assumptions) == counts
+
+
 def test_entry_of_a_renamed_part_is_an_error_unless_the_value_has_changed() -> None:
     text = add_entries("load.visitors.rate: {value: 200/s}")
     assert [each.code for each in collect_problems(text)] == ["BAD_PATH"]

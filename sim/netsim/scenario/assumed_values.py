@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from functools import cache
-from itertools import product
+from itertools import chain, product, starmap
 from typing import Any, NamedTuple
 
 from pydantic import TypeAdapter, ValidationError
@@ -39,6 +39,11 @@ _CHOICE_KEYS: dict[GuessKind, tuple[str, ...]] = {
 }
 #: Where a distribution has its mean, if it is not written as a plain value.
 _PATHS_TO_MEAN = (("exponential", "mean"), ("lognormal", "mean"), ("constant",))
+_CLIENT_PATTERNS = (
+    ("load", "*"),
+    ("services", "*", "calls", "*"),
+    ("services", "*", "routes", "*", "calls", "*"),
+)
 _CALL_SELECTOR_PATTERN = re.compile(r"\[to=([^\]]+)\]")
 
 
@@ -263,8 +268,24 @@ def _has_default_share(tree: YamlNode, path: PathTuple) -> bool:
     owner = tree.find(path[:-1])
     if owner is None or owner.file.startswith("--"):
         return False
-    siblings = tree.find_all(*map(str, path[:-2]), "*") if path[-3] == "routes" else ()
-    return sum(node.get_child("share") is None for _, node in siblings) != 1
+    if path[-3] != "routes":
+        return True
+    siblings = tree.find_all(*map(str, path[:-2]), "*")
+    has_remainder = sum(node.get_child("share") is None for _, node in siblings) == 1
+    return not (has_remainder or _has_only_routed_clients(tree, str(path[1])))
+
+
+def _has_only_routed_clients(tree: YamlNode, service: str) -> bool:
+    """Return whether each client that may reach a service names its route, so no share matters."""
+    others = {str(path[1]) for path, _ in tree.find_all("services", "*")} - {service}
+    others |= {str(path[1]) for path, _ in tree.find_all("external", "*")}
+    has_route = []
+    for _, client in chain(*starmap(tree.find_all, _CLIENT_PATTERNS)):
+        target = client.get_child("to")
+        texts = [str(leaf.value) for _, leaf in target.iter_leaves()] if target else []
+        reaching = (text for text in texts if re.split("[:/]", text)[0] not in others)
+        has_route += ("/" in text or client.get_child("route") is not None for text in reaching)
+    return bool(has_route) and all(has_route)
 
 
 def _rank_in_scenario(positions: Mapping[PathTuple, int], path: PathTuple) -> tuple[int, int, str]:

@@ -500,11 +500,12 @@ def describe_assumption(assumed: AssumedInput) -> AssumptionRow:
     if assumed.kind == "roles":
         return AssumptionRow("Managers", assumed.value, "", "--managers N", is_prominent=True)
     key = re.sub(r"\.(exponential|lognormal)\.mean$", "", assumed.path)
+    caller = re.match(r"services\.(.+?)\.calls\[", key)
     label = {
         "cpu_time": f"CPU/request ({name})",
         "node_count": f"Number of {format_group_node(name)}s",
         "cores": f"CPUs per {format_group_node(name)}",
-        "share": f"Share of requests ({name})",
+        "share": f"Share of requests ({f'{caller[1]} to ' if caller else ''}{name})",
         "load": "Load" if name == "users" else f"Load ({name})",
     }.get(assumed.kind, key)
     flag = {f"services.{name}.work.cpu": f"--cpu {name}=TIME", "load.users.rate": "--load N/s"}.get(
