@@ -12,13 +12,14 @@ from unittest.mock import Mock, patch
 import pytest
 
 from netsim.analysis.experiment.evidence import Evidence
-from netsim.analysis.experiment.experiment import Event, Experiment
+from netsim.analysis.experiment.experiment import Draw, Event, Experiment
 from netsim.analysis.experiment.judging import reject
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.loading import loads
 from netsim.analysis.plan import planner as planner_module
 from netsim.analysis.plan.deficits import CapacityDeficit, InconclusiveMonth
 from netsim.analysis.plan.forecast import Forecaster, _cap
+from netsim.analysis.plan.node_search import NodeSearch
 from netsim.analysis.plan.planner import CapacityPlanner, SearchOptions
 from netsim.analysis.plan.result import Growth, PlanSummary, add_months
 from netsim.analysis.recommend.change import change_node_count
@@ -127,6 +128,25 @@ def test_min_nodes_is_steered_by_single_runs_but_verified_by_all(
     assert (summary.value, summary.low, summary.high) == (15, 15, 15)
     assert (15, planner.rule.runs) in asked
     assert [runs for count, runs in asked if count == 40] == [1]
+
+
+@pytest.mark.parametrize(
+    ("typical", "sample", "runs"),
+    [(0.95, 0.95, 4), (1.05, 1.05, 40), (1.05, 2, 4), (0.95, 0.5, 40)],
+)
+def test_costly_count_gets_more_runs_only_if_they_can_change_its_verdict(typical, sample, runs):
+    """The worst sample never gets more than four, so the count cannot pass while it is in doubt."""
+    asked = []
+
+    def simulate(_: float, rule: StoppingRule) -> list[Evidence]:
+        asked.append(rule.runs)
+        worst = BASE.with_draw(Draw(1, 0.1, message("draw.busy_node", utilization=1)))
+        return [make_evidence(x, 4, value, 0.1) for x, value in ((BASE, typical), (worst, sample))]
+
+    runner = Mock(is_cheap_to_repeat=lambda _: False)
+    NodeSearch(runner, simulate, StoppingRule(4, 40), current=5).judge(9)
+
+    assert max(asked) == runs
 
 
 # Four times the nodes do not help. With spares, they grow by one for the task, and two per crash.

@@ -20,6 +20,7 @@ from netsim.analysis.recommend.rebalancing import list_rebalancing_notes
 from netsim.analysis.recommend.search import ChangeSearch
 from netsim.report.html.plan_page import render_plan
 from netsim.report.text.plan import describe_verdict
+from netsim.report.text.purchase import PurchaseText
 
 pytestmark = pytest.mark.slow
 
@@ -130,6 +131,16 @@ def test_saved_patch_gives_the_swarm_that_was_verified(tmp_path: Path) -> None:
     values = {path: value for step in steps for path, value in step["set"].items()}
     patched, expected = netsim.load(tmp_path / "shop.yaml"), netsim.load(write_shop(), values)
     assert (patched.nodes, patched.services) == (expected.nodes, expected.services)
+
+
+def test_screen_names_what_the_patch_lacks_and_what_the_worst_failure_takes_down() -> None:
+    found = plan(4)
+    first, second = found.purchase.steps
+    steps = first.model_copy(update={"is_in_patch": False}), second
+    text = PurchaseText(found, found.purchase.model_copy(update={"steps": steps}))
+
+    assert text.render("out/report.html", verbose=False).endswith("but it lacks step 1.")
+    assert {row[1].rpartition(", with ")[2] for row in text.build_failure_table().rows} == {"db"}
 
 
 def test_page_has_at_most_600_words_before_its_details() -> None:

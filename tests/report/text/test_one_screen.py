@@ -225,6 +225,14 @@ def test_unmodeled_option_stays_on_the_line_of_the_verdict(name: str) -> None:
     assert name in (last if name == "--limit" else "".join(above))
 
 
+def test_last_line_drops_the_service_of_an_option_instead_of_ending_in_mid_sentence() -> None:
+    options = [{"service": "a_service_with_a_very_long_name_" * 2, "name": "--max-requests"}]
+
+    last = render_run(make_result({"unmodeled_options": options})).splitlines()[-1]
+
+    assert last.endswith("Not modeled: --max-requests.")
+
+
 def test_last_line_gives_the_thresholds_before_what_is_not_modeled() -> None:
     options = [{"service": "data_pgbouncer", "name": "server_login_retry (the default)"}]
     thresholds = [samples.make_threshold("users.errors < 1%", "pass", 0)]

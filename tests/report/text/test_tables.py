@@ -28,6 +28,16 @@ def test_titles_break_before_rows_do() -> None:
     assert max(map(len, lines)) <= 100
 
 
+def test_second_table_repeats_the_names_that_follow_a_column_of_marks() -> None:
+    titles = ["", "Metric", *(f"version-{n} p99" for n in range(10))]
+    row = ["FAIL", "latency of users", *["1,000.00 ms"] * 10]
+
+    tables = format_titled_table(titles, [row], range(2, 12)).split("\n\n")
+
+    assert len(tables) > 1
+    assert all("latency of users" in each for each in tables)
+
+
 def test_many_columns_continue_in_a_second_table_without_losing_a_cell() -> None:
     titles = ["Point", *(f"workload-{n} p99" for n in range(14)), "Result"]
     rows = [[f"#{row}", *(f"{row}.{n:02} ms" for n in range(14)), "PASS"] for row in range(3)]

@@ -102,7 +102,7 @@ def format_titled_table(
     """Align cells below their titles, as `format_table` does, with one line for each row.
 
     If the table is too wide, its titles take two lines. If it has many columns and still does not
-    fit, those in the middle continue in a second table, which repeats the first column.
+    fit, those in the middle continue in a second table, which repeats the names of the rows.
     """
     header = [titles]
     if _count_columns([titles, *rows], right, indent, math.inf) > get_output_width():
@@ -119,7 +119,8 @@ def format_titled_table(
     first = format_table(*_select_columns(lines, right, kept), indent, below)
     if len(kept) == count:
         return first
-    moved = [0, *(index for index in range(count) if index not in kept)]
+    names = range(1 if titles[0] else 2)  # A column without a title only marks the rows.
+    moved = [*names, *(index for index in range(len(names), count) if index not in kept)]
     (moved_titles, *moved_rows), aligned = _select_columns([titles, *rows], right, moved)
     return f"{first}\n\n{format_titled_table(moved_titles, moved_rows, aligned, indent)}"
 

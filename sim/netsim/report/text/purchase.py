@@ -29,6 +29,8 @@ from netsim.results.schema.summary import Summary
 PATCH_FILE = "plan.patch"
 #: A step names this many of its changes, and the page this many assumptions. -v has them all.
 MAX_NAMED_CHANGES, MAX_ASSUMPTIONS = 4, 2
+#: A lasting outage names this many of the services that it takes down.
+MAX_NAMED_SERVICES = 2
 
 
 class PurchaseText:
@@ -175,6 +177,9 @@ class PurchaseText:
         event = format_failure_condition(row).removeprefix("if ")
         if row.lost_data:
             event += f", and {join_with_conjunction(row.lost_data)} loses its data"
+        elif row.is_ongoing and row.screening and row.screening.services_down:
+            down = join_with_conjunction(row.screening.services_down, limit=MAX_NAMED_SERVICES)
+            event += f", with {down}"
         figures = format_error_duration(row), format_failures(row, {})
         return self._rename(event), *(each.value for each in figures)  # type: ignore[return-value]
 
@@ -216,7 +221,12 @@ class PurchaseText:
         notes = [*self.list_notes(), *self.list_assumptions()] if verbose else []
         word, sentence = self.verdict
         if report_path and self.purchase.patch:
-            sentence += f" The patch is {os.path.join(os.path.dirname(report_path), PATCH_FILE)}."
+            path = os.path.join(os.path.dirname(report_path), PATCH_FILE)
+            manual = [
+                f"step {n}" for n, x in enumerate(self.purchase.steps, 1) if not x.is_in_patch
+            ]
+            lack = f", but it lacks {join_with_conjunction(manual)}" if manual else ""
+            sentence += f" The patch is {path}{lack}."
         elif self.purchase.patch:
             sentence += " To save the patch and a page to forward, use -o DIR."
         command = self.purchase.command

@@ -251,8 +251,11 @@ def _format_verdict(verdict: Verdict) -> str:
     sentence = verdict.sentence.removesuffix(verdict.caveat).rstrip()
     headline, *warnings = re.split(r"(?<=\.) ", sentence, maxsplit=1)
     room = width - len(verdict.word) - 2
-    last = textwrap.shorten(f"{headline} {verdict.caveat}", room, placeholder=" ...")
-    if verdict.caveat.partition(" of ")[0] not in last:
+    brief = re.sub(" of .*", ".", verdict.caveat)
+    endings = (f"{headline} {each}".rstrip() for each in (verdict.caveat, brief))
+    last = next((each for each in endings if len(each) <= room), "")
+    if not last:
+        last = textwrap.shorten(f"{headline} {verdict.caveat}", room, placeholder=" ...")
         warnings.insert(0, verdict.caveat)
     lines = break_long_lines(wrap(" ".join(warnings), "")).splitlines()[:MAX_WARNING_LINES]
     return "\n".join([*lines, f"{verdict.word}  {last}"])
