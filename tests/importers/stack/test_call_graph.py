@@ -1,4 +1,4 @@
-"""Tests of call inference, validated against 21 stacks whose calls were labeled by hand."""
+"""Tests of call inference, validated against 21 stacks whose calls were labeled separately."""
 
 from __future__ import annotations
 
@@ -36,6 +36,16 @@ def test_inferred_calls_have_high_precision_and_recall() -> None:
         )
     assert right / output > 0.95
     assert seen / real > 0.85
+
+
+def test_members_of_a_cluster_do_not_call_each_other_for_each_request(tmp_path: Path) -> None:
+    member = "{image: 'elasticsearch:8.1.0', environment: {discovery.seed_hosts: 'es1,es2'}}"
+    web = "{image: shop, environment: {SEARCH_URL: 'http://es1:9200'}}"
+    (tmp_path / "stack.yml").write_text(f"services: {{web: {web}, es1: {member}, es2: {member}}}")
+
+    calls = infer_calls(read_stack([str(tmp_path / "stack.yml")], {}))
+
+    assert [(x.source, x.to) for x in calls if x.kind == "request"] == [("web", "es1")]
 
 
 def test_addresses_in_mounted_config_files_become_calls(tmp_path: Path) -> None:

@@ -45,6 +45,7 @@ from netsim.importers.stack.replica_sets import (
     read_driver_options,
 )
 from netsim.importers.stack.service import StackService
+from netsim.importers.stack.storage import is_cluster_member
 from netsim.scenario.findings import SourceLocation
 from netsim.scenario.programs import DATA_STORE_ROLES, MONITORING_ROLES
 from netsim.scenario.yaml_tree import YamlNode
@@ -149,13 +150,20 @@ class CallCollector:
         )
 
     def _classify_call(self, source: str, to: str) -> str:
-        is_from_store = identify_service(self.stack.services[source]).is_stateful
-        if is_from_store and is_named_like("coordinator", self.stack.services[to]):
+        caller, callee = self.stack.services[source], self.stack.services[to]
+        if identify_service(caller).is_stateful and (
+            is_named_like("coordinator", callee) or self._are_peers(caller, callee)
+        ):
             return "background"
         if self.roles[to] == "queue":
             return "queue"
         is_watching = self.roles[source] in set(MONITORING_ROLES) - {"dashboard", "tool"}
         return "background" if is_watching or self.roles[to] in _TELEMETRY_ROLES else "request"
+
+    def _are_peers(self, *stores: StackService) -> bool:
+        """Return whether stores belong to one cluster, whose members name each other to join it."""
+        is_same_image = len({each.image for each in stores}) == 1
+        return is_same_image and all(is_cluster_member(self.stack, each) for each in stores)
 
     def list_called_products(self, name: str) -> set[str]:
         """Return the products, such as "redis", of the services that the given one calls."""

@@ -17,7 +17,7 @@ def classify_storage(stack: Stack, service: StackService) -> str:
     """Return the value of the scenario key `storage` for a service."""
     stack = stack.origins.get(service.name, stack)
     program = identify_service(service)
-    if program.is_stateful and _is_cluster_member(stack, service):
+    if program.is_stateful and is_cluster_member(stack, service):
         return "replicated"
     lasting = _list_lasting_mounts(service)
     mounts = [each for each in lasting if is_node_local(stack, each)]
@@ -33,7 +33,7 @@ def classify_storage(stack: Stack, service: StackService) -> str:
     return "shared" if is_shared else "none"
 
 
-def _is_cluster_member(stack: Stack, service: StackService) -> bool:
+def is_cluster_member(stack: Stack, service: StackService) -> bool:
     """Return whether a store's command lists its peers, or it shares a seed with a similar one."""
     if get_pattern("cluster_command").search(service.command_text):
         return True
