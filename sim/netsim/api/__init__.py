@@ -5,5 +5,5 @@ notebook display to the plain data that `netsim.analysis` returns. There is one 
 command, so that using one does not import the others. Start with `run`.
 
 Calling netsim changes no global state. Options have the command line's defaults, except that
-`sweep` uses one process, because workers would break scripts without a `__main__` guard.
+`sweep` uses one process.
 """

@@ -45,8 +45,8 @@ def record_swarm(
     """Record the topology and metrics of a running swarm.
 
     Use the recording with netsim import and netsim verify, on this or another machine. The swarm
-    is not modified. The recording never contains tokens, commands, client addresses or environment
-    variable values.
+    is not modified. The recording has no tokens or client addresses. Of commands and variables, it
+    keeps only names, the addresses of services and the options that netsim simulates.
 
     Examples:
         netsim record recording --host ssh://manager-1 --host ssh://worker-1 --duration 5m

@@ -347,7 +347,7 @@ scenario:
   shared-name:
     title: Several services have the same name
     harm: lasting_outage
-    why: A stack's service is known by its short name on every network that it joins, including networks that other stacks share. If several services have a name on one network, Docker's DNS returns the addresses of all, and some connections reach the wrong service. netsim simulates that, and counts the wrong service's responses as successes. If the services are on different networks of the caller, the first network by name wins.
+    why: A stack's service is known by its short name on every network that it joins, including networks that other stacks share. If several services have a name on one network, Docker's DNS returns the addresses of all, and some connections reach the wrong service. netsim simulates that, and counts the wrong service's responses as successes. If the services are on different networks of the caller, the first network by name wins, and internal ones come last.
     fix: Call the service by its full name, such as `shop_db`, or keep it off the shared network.
   server-timeout:
     title: Requests outlast the server's own timeout
