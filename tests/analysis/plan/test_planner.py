@@ -128,6 +128,9 @@ def test_min_nodes_is_steered_by_single_runs_but_verified_by_all(
     assert (summary.value, summary.low, summary.high) == (15, 15, 15)
     assert (15, planner.rule.runs) in asked
     assert [runs for count, runs in asked if count == 40] == [1]
+    # Once a count has failed in full, no smaller one is simulated.
+    failed = [count for count, runs in asked if runs > 1 and count < 15]
+    assert failed == sorted(failed)
 
 
 @pytest.mark.parametrize(

@@ -46,7 +46,8 @@ class NodeSearch:
     def run(self, space: SearchSpace) -> SearchResult:
         """Return the closest counts that pass and fail."""
         while True:
-            edge = find_pass_fail_boundary(self.judge, space, [self.current])
+            known = [self.current, *self._verified, *self._probed]
+            edge = find_pass_fail_boundary(self.judge, space, known)
             ends = {edge.passing_bound, edge.failing_bound}
             unverified = [x for x in self._probed if x in ends and x not in self._verified]
             if not unverified:
