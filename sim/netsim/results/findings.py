@@ -19,6 +19,7 @@ from netsim.results.docker_releases import list_docker_bug_findings
 from netsim.results.merged_findings import merge_findings
 from netsim.results.metrics.calls import find_failing_calls
 from netsim.results.metrics.run_metrics import RunMetrics
+from netsim.results.solved_findings import iter_unsolved_findings
 from netsim.scenario.assumptions import Unknown
 from netsim.scenario.call_graph import iter_clients
 from netsim.scenario.findings import Finding, get_finding_kind, load_finding_kinds, make_finding
@@ -61,7 +62,7 @@ def collect_findings(
     """
     scenario = model.scenario
     unknowns = list_unknowns(scenario)
-    findings = [each for each in scenario.findings if each.kind.applies(unknowns)]
+    findings = [each for each in iter_unsolved_findings(scenario) if each.kind.applies(unknowns)]
     if "nodes" not in unknowns:
         findings = [each for each in findings if not _is_ruled_out_by_nodes(model, each)]
     others = []
