@@ -155,6 +155,17 @@ load:
     assert [each.is_rps_guessed for each in summary.service_limits] == [True, True]
 
 
+def test_service_that_only_guessed_nodes_would_limit_has_no_limit() -> None:
+    model = make_web(
+        "calls: [{to: api}]",
+        "api: {work: {cpu: 5ms}}, mail: {work: {cpu: 3ms}}",
+        assumed="{services.mail.work.cpu: {value: 3ms, range: [1ms, 9ms]}}",
+    )
+
+    with mock.patch.object(Scenario, "are_nodes_assumed", new=True):
+        assert not weigh_guesses(0.5, model).summary.service_limits
+
+
 def test_service_without_a_cpu_time_has_no_limit() -> None:
     model = make_web(
         "calls: [{to: api}]",

@@ -28,6 +28,7 @@ from netsim.scenario.assumptions import Assumption
 from netsim.scenario.load_factor import list_counted_workloads
 from netsim.scenario.peaks import get_peak_rates
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.schema.work import UNLIMITED_WORKERS
 from netsim.scenario.service_loads import compute_service_rps
 
 #: A guess has a part in a failure if its best value relieves the busiest resource by this factor.
@@ -94,11 +95,9 @@ def _list_service_limits(
         cores: float = sum({task.node.name: task.node.cores for task in tasks}.values())
         if scenario.are_nodes_assumed:
             cores = math.inf
-        own = (
-            utilizations.get(f"{x.name}/{kind}", 0.0)
-            for x in tasks
-            for kind in REPLICA_RESOURCE_KINDS
-        )
+        has_workers = service.work.workers < UNLIMITED_WORKERS
+        kinds = [kind for kind in REPLICA_RESOURCE_KINDS if has_workers or kind != "workers"]
+        own = [utilizations.get(f"{x.name}/{kind}", 0.0) for x in tasks for kind in kinds]
         utilization = max(demand.cpus[name] / cores, *own)
         if not utilization or (scenario.are_nodes_assumed and scenario.services[name].is_global):
             continue
