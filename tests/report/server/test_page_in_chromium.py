@@ -197,9 +197,12 @@ def test_each_event_plays_in_order_and_survives_a_reload(page: Page) -> None:
 
 
 @pytest.mark.full
+@pytest.mark.parametrize("newline", ["\n", "\r\n"])
 def test_git_applies_the_diff_which_has_the_load_but_not_the_event(
-    page: Page, scenario_file: Path
+    page: Page, scenario_file: Path, newline: str
 ) -> None:
+    with page.expect_navigation():  # The page follows the file.
+        scenario_file.write_text(scenario_file.read_text(), newline=newline)
     page.get_by_label(LOAD).fill("45/s")
     page.get_by_label("Replicas of web").fill("4")
     wait_for_stage(page, "final")

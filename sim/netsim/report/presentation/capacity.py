@@ -147,7 +147,7 @@ def _describe_headroom(result: ResultData, capacity: Capacity, load_rps: float) 
     summary = result.summary
     factor = capacity.factor.value or 0.0
     if summary.failing_workloads:
-        return f"apart from the errors of {_quote_all(summary.failing_workloads)}"
+        return f"apart from the thresholds of {_quote_all(summary.failing_workloads)}"
     if summary.is_load_assumed or (factor > 1 and list_failed_without_events(result)):
         return ""
     if not math.isclose(capacity.rps.value or 0.0, factor * load_rps, rel_tol=0.1):
@@ -387,7 +387,7 @@ def list_capacity_notes(result: ResultData) -> Iterator[str]:
         if is_unexplained and cause.message.code in ("impact.retry_storm", "cause.health_check"):
             yield Essential(to_sentence(render(cause.message)))
     if summary.failing_workloads:
-        yield f"With {_quote_all(summary.failing_workloads)}, requests fail at any load."
+        yield f"The thresholds of {_quote_all(summary.failing_workloads)} are missed at any load."
     elif summary.load_rps and len(result.workload_metrics) > 1:
         names = _quote_all(summary.load_workloads)
         yield Detail(f"These loads count the requests of {names}. All rates scale together.")

@@ -169,7 +169,8 @@ def describe_recommendation(
     result: ResultData, recommendation: Recommendation
 ) -> RecommendationView:
     """Describe a recommended change and its simulated effects, for display in a report."""
-    notes = [render(x) for x in recommendation.notes if x.code not in _CAVEAT_CODES]
+    texts = (render(x) for x in recommendation.notes if x.code not in _CAVEAT_CODES)
+    notes = list(dict.fromkeys(texts))  # Those of two services can read the same.
     before_jobs = recommendation.before.jobs
     after_jobs = recommendation.after.jobs
     if before_jobs and not before_jobs.redelivered and after_jobs and after_jobs.redelivered:
