@@ -29,7 +29,7 @@ from netsim.simulation.runner.cluster import Cluster
 MAX_WORKER_DEATHS_PER_CALL = 3
 #: A worker needs seconds to load netsim, and each call has a cost. Calls that are shorter than this
 #: therefore run in this process, until they have taken this much CPU time in total.
-MIN_WORKER_CALL_S, MAX_LOCAL_S = 0.5, 20.0
+MIN_WORKER_CALL_S, MAX_LOCAL_S = 0.25, 20.0
 #: A waiting call looks this often whether it should stop.
 POLL_INTERVAL_S = 0.1
 
