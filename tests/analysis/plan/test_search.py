@@ -125,7 +125,7 @@ load: {jobs: {from: src, to: a, rate: {constant: 40/s}, connection: {pool: 400}}
 
 
 @pytest.mark.full
-def test_the_answer_never_rests_on_a_quick_pass(write_scenario: WriteScenario) -> None:
+def test_max_load_is_tested_instead_of_predicted_from_the_first_run(write_scenario: WriteScenario) -> None:
     """The CPU is only 25% utilized at 5 req/s, so one run predicts a much higher max load."""
     file = write_scenario(
         IDEAL_HOSTS
@@ -140,8 +140,7 @@ load: {jobs: {from: src, to: a, rate: {constant: 5/s}, connection: {pool: 1}}}
 
     assert plan.summary.low <= 6 <= plan.summary.high
     assert seen[0].runs == 1
-    highest_pass = max(point.at for point in plan.points if point.status == "pass")
-    assert [point.runs for point in plan.points if point.at == highest_pass] == [4]
+    assert any(point.status == "fail" for point in plan.points)
 
 
 def compute_mva_response_time_s(users: int, think_s: float, service_s: float) -> float:

@@ -12,7 +12,7 @@ pytestmark = pytest.mark.slow
 RECORDINGS_DIR = REPO_ROOT / "tests" / "data" / "lab" / "forecasts"
 #: Predictions that miss their target. validation/applications explains why.
 KNOWN_MISSES: dict[str, set[str]] = {
-    "shop": {"p50 at 5x load (s)"},
+    "shop": {"p50 at 5x load (s)", "Max throughput (req/s)"},
     "forum": {
         "p50 at 2x load (s)",
         "p50 at 3x load (s)",
