@@ -16,6 +16,7 @@ from netsim.analysis.experiment.budget import Share, spend
 from netsim.analysis.experiment.effort import EFFORTS, Effort
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.loading import loads
 from netsim.analysis.run import open_run
 from netsim.report.presentation import build_run_view
@@ -181,6 +182,23 @@ def test_prefetched_run_is_simulated_once_and_charged_only_when_needed() -> None
             found = runner.decide(other_seed)
 
     assert (found.checks, runner.work_s) == (expected[2].checks, expected[3])
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("run_cache")
+def test_prefetch_ends_in_the_middle_of_an_experiment() -> None:
+    base = Experiment(loads(SHOP))
+    finished = []
+
+    def later(runner: Runner) -> None:
+        finished.append(runner.decide(replace(base, seed_offset=1), StoppingRule.exactly(30)))
+
+    with executor.Executor(2, call_time_s=1) as workers:
+        runner = Runner(workers, cache=RunCache())
+        runner.prefetch_during(lambda: runner.decide(base), later)
+
+    assert finished == []
+    assert len(runner.cache.missed) < 30
 
 
 @pytest.mark.full

@@ -59,6 +59,10 @@ class NoRunError(NetsimError):
     """A run was not simulated, for lack of time or budget."""
 
 
+class _EndOfPrefetchError(Exception):
+    """Ends a prefetch. After a `NoRunError`, its experiment would ask for the run again."""
+
+
 @dataclass
 class RunStore:
     """The runs of one command, with the means to simulate more and the totals of their cost.
@@ -184,7 +188,7 @@ class RunStore:
             return self.stop() or is_late()
 
         if not self._may_start():
-            raise NoRunError
+            raise _EndOfPrefetchError
         self.page_out()
         simulate = partial(simulate_replication, job, index, self.executor, should_stop)
         if self.cache and not should_stop():
