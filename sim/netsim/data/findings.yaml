@@ -50,7 +50,7 @@ stack:
     title: Program may not shut down gracefully
     severity: note
     why: Docker sends the stop signal only to PID 1. A shell does not pass it on, and a process without a handler exits at once unless it is PID 1.
-    fix: Start the program with `exec` or the JSON form of `CMD`, and set `stop_signal` to the signal on which it finishes its requests. If it already finishes them, set `image.shutdown_time` in a scenario.
+    fix: Start the program with `exec` or the JSON form of `CMD`, and make it finish its requests on the stop signal, or set `stop_signal` to one on which it does. If it already does, set `image.shutdown_time` in a scenario.
   unread-file:
     title: File was not read completely
     severity: note

@@ -425,7 +425,7 @@ def _iter_other_resource_notes(summary: Summary) -> Iterator[str]:
     limit = summary.capacity.cause if summary.capacity else None
     bottleneck = (limit.code, limit.where) if limit else None
     if summary.failing_workloads:
-        lead = "Requests fail because of"
+        lead = "Thresholds are missed because of"
     elif limit:
         lead = "The current load is also limited by"
     else:
