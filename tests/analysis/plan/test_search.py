@@ -125,7 +125,9 @@ load: {jobs: {from: src, to: a, rate: {constant: 40/s}, connection: {pool: 400}}
 
 
 @pytest.mark.full
-def test_max_load_is_tested_instead_of_predicted_from_the_first_run(write_scenario: WriteScenario) -> None:
+def test_max_load_is_tested_instead_of_predicted_from_the_first_run(
+    write_scenario: WriteScenario,
+) -> None:
     """The CPU is only 25% utilized at 5 req/s, so one run predicts a much higher max load."""
     file = write_scenario(
         IDEAL_HOSTS
