@@ -279,7 +279,7 @@ def _has_only_routed_clients(tree: YamlNode, service: str) -> bool:
     """Return whether each client that may reach a service names its route, so no share matters."""
     others = {str(path[1]) for path, _ in tree.find_all("services", "*")} - {service}
     others |= {str(path[1]) for path, _ in tree.find_all("external", "*")}
-    has_route = []
+    has_route: list[bool] = []
     for _, client in chain(*starmap(tree.find_all, _CLIENT_PATTERNS)):
         target = client.get_child("to")
         texts = [str(leaf.value) for _, leaf in target.iter_leaves()] if target else []
