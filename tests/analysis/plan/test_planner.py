@@ -147,7 +147,7 @@ def test_costly_count_gets_more_runs_only_if_they_can_change_its_verdict(typical
         return [make_evidence(x, 4, value, 0.1) for x, value in ((BASE, typical), (worst, sample))]
 
     runner = Mock(is_cheap_to_repeat=lambda _: False)
-    NodeSearch(runner, simulate, StoppingRule(4, 40), current=5).judge(9)
+    NodeSearch(runner, simulate, StoppingRule(4, 40), current=5).evaluate(9)
 
     assert max(asked) == runs
 

@@ -47,14 +47,14 @@ class NodeSearch:
         """Return the closest counts that pass and fail."""
         while True:
             known = [self.current, *self._verified, *self._probed]
-            edge = find_pass_fail_boundary(self.judge, space, known)
+            edge = find_pass_fail_boundary(self.evaluate, space, known)
             ends = {edge.passing_bound, edge.failing_bound}
             unverified = [x for x in self._probed if x in ends and x not in self._verified]
             if not unverified:
                 return edge
             self._verify(unverified[0])
 
-    def judge(self, count: float) -> SearchPointVerdict:
+    def evaluate(self, count: float) -> SearchPointVerdict:
         """Return the verdict on a count. Until one is in doubt, a single run may give it."""
         if known := self._verified.get(count) or self._probed.get(count):
             return known

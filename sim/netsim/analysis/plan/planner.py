@@ -257,7 +257,7 @@ class CapacityPlanner:
         count = edge.passing_bound
         tried = [point.at or 0 for point in self.evaluated_points]
         more = space.clamp(2 * (count or 0))
-        if count and more > max(tried) and search.judge(more).status == "fail":
+        if count and more > max(tried) and search.evaluate(more).status == "fail":
             self.non_monotonic_pairs = [(count, more)]
             self.notes.append(message("analysis.not_monotone", passes=count, fails=more))
         if edge.end_reason == "all_pass":
