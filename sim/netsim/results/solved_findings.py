@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Iterator
 
-from netsim.core.messages import Message
 from netsim.scenario.findings import Finding
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.services import ServiceSpec
@@ -31,13 +30,5 @@ def iter_unsolved_findings(scenario: Scenario) -> Iterator[Finding]:
         solved = {name for name, spec in specs.items() if is_solved and spec and is_solved(spec)}
         if not solved:
             yield finding
-        elif left := tuple(name for name in finding.subjects if name not in solved):
-            texts = {"detail": finding.detail, "remedy": finding.remedy}
-            update = {key: _drop_names(text, solved) for key, text in texts.items() if text}
-            yield finding.model_copy(update={**update, "subjects": left})
-
-
-def _drop_names(text: Message, names: Collection[str]) -> Message:
-    lists = {key: value for key, value in text.params.items() if isinstance(value, list | tuple)}
-    left = {key: [each for each in value if each not in names] for key, value in lists.items()}
-    return text.model_copy(update={"params": {**text.params, **left}})
+        elif len(solved) < len(specs):
+            yield finding.drop_subjects(solved)
