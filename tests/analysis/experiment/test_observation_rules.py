@@ -195,6 +195,11 @@ ENDINGS = {
     "errors that a timer ends are awaited": (MadeUpRun(lambda t: 200 * (t < 75)), 90, None),
     "other errors end with the patience": (MadeUpRun(lambda _: 20), 130, None),
     "a steady miss gets a second window": (MadeUpRun(p99_over_limit=lambda _: 2), 50, None),
+    "unless dead connections are being used up": (
+        MadeUpRun(p99_over_limit=lambda t: 2 if t <= 70 else 0.5, dead=lambda t: max(0, 70 - t)),
+        80,
+        None,
+    ),
     "a miss that improves is followed": (MadeUpRun(p99_over_limit=lambda t: 2e5 / t**3), 60, None),
     "a collapse is recognized": (MadeUpRun(lambda _: 200, lambda t: 100 * t), 61, "collapse"),
     "a stall that ends within a minute is no collapse": (
