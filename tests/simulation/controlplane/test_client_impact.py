@@ -432,12 +432,14 @@ def test_addresses_of_stopped_tasks_are_reused_after_scaling_down_and_up(tmp_pat
         model.tasks[name].addresses == task.addresses for name, task in initial_model.tasks.items()
     )
     # Gossiping 60 removals per node at 7 per packet every 200 ms, with retransmissions, takes
-    # longer than the 2 s drain. Some requests therefore reach stopped tasks for about 16 s. The new
-    # tasks are not affected.
+    # longer than the 2 s drain. Some requests therefore reach stopped tasks. The new tasks are not
+    # affected.
     failed_at_s = failed_request_times_s(simulate_user_requests(source, tmp_path))
     assert failed_at_s
     assert min(failed_at_s) > 4
-    assert max(failed_at_s) < 17
+    only_down = source.replace(", {at: 12s, scale: {web: 240}}", "")
+    without_new_s = failed_request_times_s(simulate_user_requests(only_down, tmp_path))
+    assert max(failed_at_s) <= max(without_new_s)
 
 
 SENDERS_YAML = """netsim: 1
