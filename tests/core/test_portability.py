@@ -15,8 +15,6 @@ import pytest
 
 from netsim.core import atomic_write, portability
 from netsim.core.atomic_write import write_files_atomically
-from netsim.core.build_id import hash_installation
-from netsim.core.jit.code_cache import hash_module_and_imports
 from tests.helpers import NETSIM_IMPORT_DIR
 
 windows_only = pytest.mark.skipif(not portability.IS_WINDOWS, reason="only Windows locks files")
@@ -72,12 +70,14 @@ def test_hashes_of_the_source_ignore_line_endings(tmp_path: Path) -> None:
         "print(hash_installation(), hash_module_and_imports('netsim.core.jit.compiled'))"
     )
 
-    hashes = subprocess.check_output([sys.executable, "-c", program], cwd=tmp_path, text=True)
+    # Each gets a new process, because the loaded modules can add to a hash.
+    converted, original = (
+        subprocess.check_output([sys.executable, "-c", program], cwd=folder, text=True).split()
+        for folder in (tmp_path, NETSIM_IMPORT_DIR)
+    )
 
-    assert hashes.split() == [
-        hash_installation(),
-        hash_module_and_imports("netsim.core.jit.compiled"),
-    ]
+    assert len(original) == 2
+    assert converted == original
 
 
 def test_null_device_can_be_written() -> None:

@@ -16,5 +16,6 @@ def copy_source_tree(destination: Path) -> Path:
         (destination / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy2(REPO_ROOT / name, destination / name)
     ignored = shutil.ignore_patterns("__pycache__", "code")
-    shutil.copytree(REPO_ROOT / "sim", destination / "sim", ignore=ignored)
+    for folder in ("sim", "docs"):
+        shutil.copytree(REPO_ROOT / folder, destination / folder, ignore=ignored)
     return destination
