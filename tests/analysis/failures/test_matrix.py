@@ -164,20 +164,16 @@ def test_further_runs_go_to_the_rows_that_matter(monkeypatch: pytest.MonkeyPatch
 
 
 @pytest.mark.full
-def test_only_the_worst_leader_crash_is_listed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_each_class_of_leader_crash_is_listed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()  # Use the real budget.
     # Only the crash of manager-1 takes the database down, so the managers are not equivalent.
     on_manager = {"services.db.placement.constraints": "[node.hostname == manager-1]"}
-    threshold = {"thresholds": "['failure_matrix.node.errors_for < 1h']"}
 
-    quick, thorough = (
-        simulate_matrix(on_manager | GRACEFUL_WEB | each) for each in ({}, threshold)
-    )
+    summary = simulate_matrix(on_manager | GRACEFUL_WEB)
 
-    worst, other = (row for row in thorough.failure_matrix if row.target == "leader")
-    assert get_row(quick, "leader").failed == worst.failed
-    assert other.equivalent == ("manager-2", "manager-3")  # The threshold covers it too.
-    assert get_row(quick, "leader").equivalent == ("manager-1",)
+    worst, other = (row for row in summary.failure_matrix if row.target == "leader")
+    assert (worst.equivalent, other.equivalent) == (("manager-1",), ("manager-2", "manager-3"))
+    assert worst.failed.value > other.failed.value
 
 
 @pytest.mark.slow

@@ -119,5 +119,5 @@ def test_store_without_a_volume_loses_its_data_whenever_its_task_is_replaced(
 
     result = netsim.run(tmp_path / "scenario.yaml", effort="verdict")
 
-    failed = [each.kind for each in result.thresholds if each.status != "pass"]
-    assert failed == ([] if name == "no change" else ["data"])
+    failed = [each.kind for each in result.thresholds if each.status == "fail"]
+    assert (result.status, failed) == (("pass", []) if name == "no change" else ("fail", ["data"]))
