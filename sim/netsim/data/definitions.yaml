@@ -495,7 +495,7 @@ metric:
       the end of the run is a lower bound, and cannot pass.
     example: users.outage < 10s
   WORKLOAD.throughput:
-    meaning: Successful requests per second.
+    meaning: Successful requests per second, by the time at which they end. Error rates count by the time of sending, so in an overload they can show fewer successes.
     example: users.throughput > 900/s
   WORKLOAD.completed:
     meaning: The number of successful requests.
