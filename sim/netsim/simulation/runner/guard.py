@@ -45,12 +45,14 @@ class RunGuard:
         self._process = psutil.Process()
         self._work_s = self._paid_s = setup_s
         self._observed_at_s = time.monotonic()
+        # At a steady start, each node may have passed connections to each task. That is no work.
+        backend_bytes = len(model.nodes) * len(model.tasks) * costs["passed_backend_bytes"]
         self._excesses = [
-            _Excess(used, costs[rate], costs[allowance] + costs[rate] * setup_s)
+            _Excess(used, costs[rate], allowance + costs[rate] * setup_s)
             for used, rate, allowance in zip(
                 self._measure_use(),
                 ("guard_s_per_work_s", "guard_bytes_per_work_s"),
-                ("guard_allowance_s", "guard_allowance_bytes"),
+                (costs["guard_allowance_s"], costs["guard_allowance_bytes"] + backend_bytes),
                 strict=True,
             )
         ]
