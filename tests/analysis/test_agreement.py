@@ -35,11 +35,17 @@ def run_plain(file: str, load: float = 1, **values: object) -> netsim.Result:
 
 
 @pytest.mark.full
-@pytest.mark.parametrize(("file", "group"), [("uplink.yaml", "office"), ("autoscale.yaml", "node")])
-def test_plan_has_the_verdict_of_run_at_the_current_size(file: str, group: str) -> None:
-    plan = netsim.plan(file, min_nodes=group)
+def test_plan_has_the_verdict_of_run_at_the_current_size() -> None:
+    plan = netsim.plan("uplink.yaml", min_nodes="office")
     (point,) = (each for each in plan.points if each.at == plan.summary.current)
-    assert point.status == run_plain(file).status == "fail"
+    assert point.status == run_plain("uplink.yaml").status == "fail"
+
+
+@pytest.mark.full
+def test_plan_of_a_swarm_that_no_node_helps_passes_only_with_its_change() -> None:
+    plan = netsim.plan("autoscale.yaml", min_nodes="node")
+    assert run_plain("autoscale.yaml").status == "fail"
+    assert run_plain("autoscale.yaml", **plan.set).status == "pass"
 
 
 @pytest.mark.full
