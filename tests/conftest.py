@@ -14,6 +14,7 @@ import pytest
 from hypothesis import settings
 
 from tests import answers, suites
+from tests.cpu_times import CpuTimes
 from tests.resume import PassedTests
 from tests.run_limit import RunLimit
 
@@ -39,10 +40,12 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("netsim")
     group.addoption("--job", choices=suites.JOBS, help="run the `full` tests of this job")
     group.addoption("--passed", type=Path, help="skip the tests in this file, and add new passes")
+    group.addoption("--cpu-times", type=Path, help="write the CPU time of each test to this file")
 
 
 def pytest_configure(config: pytest.Config) -> None:
     """Apply those options."""
+    config.pluginmanager.register(CpuTimes(config.getoption("cpu_times")))
     if config.getoption("job"):
         config.option.markexpr = "full"
     if file := config.getoption("passed"):

@@ -38,6 +38,16 @@ from netsim.analysis.loading import loads
 def test_runs(runs):
     netsim.run(loads("{netsim: 1, duration: 1s, nodes: {node: {}}}"), runs=runs)
 """
+BUSY_CHILD = """
+import subprocess, sys, time
+
+def test_first(): pass
+
+def test_sleep(): time.sleep(0.5)
+
+def test_child():
+    subprocess.run([sys.executable, "-c", "import time\\nwhile time.process_time() < 0.5: pass"])
+"""
 
 
 def run_pytest(source: str, folder: Path, *options: str) -> subprocess.CompletedProcess[str]:
@@ -91,6 +101,18 @@ def test_resumed_job_repeats_only_the_tests_that_did_not_pass(tmp_path: Path) ->
 
     assert list_tests(second) == ["bad"]
     assert (list_tests(third), third.returncode) == ([], 0)
+
+
+@pytest.mark.full
+def test_cpu_time_includes_children_but_not_waiting(tmp_path: Path) -> None:
+    file = tmp_path / "times"
+
+    process = run_pytest(BUSY_CHILD, tmp_path, "-v", f"--cpu-times={file}")
+
+    lines = file.read_text().splitlines()
+    cpu_s = {line.partition("::")[2]: float(line.split()[0]) for line in lines}
+    assert cpu_s["test_child"] > 0.4 > cpu_s["test_sleep"]
+    assert lines[0] in process.stdout
 
 
 @pytest.mark.parametrize(
