@@ -6,10 +6,11 @@ FROM ${BASE}
 COPY pyproject.toml README.md LICENSE /src/
 COPY sim /src/sim
 COPY docs /src/docs
-# Compile the engine into the image, so that containers start without compiling.
+# Compile the engine into the image, so that containers start without compiling, as any user.
 ENV NETSIM_CACHE_DIR=/var/cache/netsim
 RUN python3 -m pip install --no-cache-dir '/src[traces]' \
     && rm -rf /src \
-    && netsim warmup
+    && netsim warmup \
+    && chmod -R a+rX "$NETSIM_CACHE_DIR"
 WORKDIR /work
 ENTRYPOINT ["netsim"]

@@ -8,6 +8,7 @@ import os
 import sys
 from collections.abc import Generator, Iterator
 from pathlib import Path
+from unittest import mock
 
 import numpy as np
 import pytest
@@ -39,6 +40,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     """Add the options with which `.ci/full` and `.ci/engine` run their jobs."""
     group = parser.getgroup("netsim")
     group.addoption("--job", choices=suites.JOBS, help="run the `full` tests of this job")
+    group.addoption("--turn", type=int, help="run only this turn's part of each large `full` table")
     group.addoption("--passed", type=Path, help="skip the tests in this file, and add new passes")
     group.addoption("--cpu-times", type=Path, help="write the CPU time of each test to this file")
 
@@ -107,10 +109,15 @@ def pytest_make_collect_report(
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Give all workers the same order, and keep only the tests of the selected job."""
+    """Give all workers the same order, and keep only the tests of the selected job and turn."""
     items.sort(key=lambda item: item.path)
     if job := config.getoption("job"):
         items[:] = [item for item in items if suites.find_job(item.nodeid) == job]
+    turn = config.getoption("turn")
+    if turn is not None:
+        long_ids = [item.nodeid for item in items if item.get_closest_marker("full")]
+        resting = suites.list_resting_cases(long_ids, turn)
+        items[:] = [item for item in items if item.nodeid not in resting]
 
 
 @pytest.hookimpl(optionalhook=True)
@@ -207,6 +214,20 @@ def run_cache(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path / "runs"
 
 
+@pytest.fixture(autouse=True)
+def reuse_runs(request: pytest.FixtureRequest) -> Iterator[None]:
+    """Let the long tests of `analysis` share their runs, also with later sessions."""
+    if not suites.can_reuse_runs(request.node):
+        yield
+        return
+    folder = str(request.config.rootpath / "out" / "ci")
+    with (
+        mock.patch.dict(os.environ, NETSIM_NO_CACHE=""),
+        mock.patch("netsim.simulation.runner.cache.get_cache_root", lambda: folder),
+    ):
+        yield
+
+
 @pytest.fixture
 def ideal_shop(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Return the file of a scenario, and calculate all runs instead of simulating them."""
@@ -223,25 +244,28 @@ def range_of_guesses(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
-def only_thresholds(monkeypatch: pytest.MonkeyPatch) -> None:
+def only_thresholds() -> Iterator[None]:
     """End each answer after its thresholds, which still get the runs of its effort."""
     from netsim.analysis.answer import plan
 
-    monkeypatch.setattr(plan, "STEPS", (plan.THRESHOLDS,))
+    with mock.patch.object(plan, "STEPS", (plan.THRESHOLDS,)):
+        yield
 
 
 @pytest.fixture
-def only_max_load(monkeypatch: pytest.MonkeyPatch) -> None:
+def only_max_load() -> Iterator[None]:
     """End each answer after the max load and its range, which the later steps do not change."""
     from netsim.analysis.answer import plan
 
     last = plan.STEPS.index(plan.CAPACITY_RANGE)
-    monkeypatch.setattr(plan, "STEPS", plan.STEPS[: last + 1])
+    with mock.patch.object(plan, "STEPS", plan.STEPS[: last + 1]):
+        yield
 
 
 @pytest.fixture
-def only_until_matrix(monkeypatch: pytest.MonkeyPatch) -> None:
+def only_until_matrix() -> Iterator[None]:
     """End each answer after the failure matrix, without recommendations for it or for headroom."""
     from netsim.analysis.answer import plan
 
-    monkeypatch.setattr(plan, "STEPS", plan.STEPS[: plan.STEPS.index(plan.POSSIBLE_PROBLEMS)])
+    with mock.patch.object(plan, "STEPS", plan.STEPS[: plan.STEPS.index(plan.POSSIBLE_PROBLEMS)]):
+        yield

@@ -1,13 +1,16 @@
 """Divides the tests between the four suites, and the long ones between jobs. See CONTRIBUTING.md.
 
-As a command, `python -m tests.suites SUITE` prints the jobs of `full` or `engine`.
+As a command, `python -m tests.suites SUITE` prints the jobs of `engine`, or for `full` all.
 """
 
 from __future__ import annotations
 
 import re
 import sys
+import zlib
+from collections import defaultdict
 from collections.abc import Sequence
+from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -50,6 +53,19 @@ JOBS_BY_SUITE = {
     },
 }
 JOBS = {job: starts for jobs in JOBS_BY_SUITE.values() for job, starts in jobs.items()}
+#: A test with more `full` cases than this runs one of `TURNS` parts of them in a rotation.
+MAX_WHOLE_TABLE = 40
+TURNS = 10
+#: These guard against faults that only the long suites have found, so all their cases always run.
+NEVER_ROTATED = (
+    "tests/analysis/experiment/test_draws.py",
+    "tests/analysis/recommend/test_misconfigured_settings.py",
+    "tests/analysis/recommend/test_named_causes.py",
+    "tests/analysis/test_misses.py",
+    "tests/cli/test_fix.py",
+    "tests/report/html/test_run_page.py",
+)
+_HELPER_PATTERN = re.compile(r"^from ((?:tests|tools)[\w.]*) import (\([^)]*|.*)", re.MULTILINE)
 _LONG_MODULE_PATTERN = re.compile(r"^pytestmark = pytest\.mark\.(slow|full)$", re.MULTILINE)
 
 
@@ -69,9 +85,46 @@ def can_have_tests_of_job(file: str, job: str) -> bool:
     return find_job(file) == job or any(start.startswith(file) for start in JOBS[job])
 
 
+def list_resting_cases(test_ids: Sequence[str], turn: int) -> set[str]:
+    """Return the cases of large tables that a turn leaves out. Each runs once in `TURNS` turns."""
+    tables = defaultdict(list)
+    for test_id in test_ids:
+        tables[test_id.partition("[")[0]].append(test_id)
+    resting = set()
+    for test, cases in tables.items():
+        if len(cases) > MAX_WHOLE_TABLE and not test.startswith(NEVER_ROTATED):
+            # In their own order, every tenth case could have the same value of a parameter.
+            cases.sort(key=lambda case: zlib.crc32(case.encode()))
+            resting |= set(cases) - set(cases[turn % TURNS :: TURNS])
+    return resting
+
+
 def has_only_long_tests(file: Path) -> bool:
     """Return whether a whole module is marked `slow` or `full`, without importing it."""
     return _LONG_MODULE_PATTERN.search(file.read_text(encoding="utf-8")) is not None
+
+
+def can_reuse_runs(test: pytest.Item) -> bool:
+    """Return whether a test is a long one of `analysis`, and patches nothing.
+
+    The cache's key does not see a patch, so such a test could store a run that is wrong for others.
+    """
+    if not (test.nodeid.startswith("tests/analysis/") and test.get_closest_marker("full")):
+        return False
+    return "monkeypatch" not in test.fixturenames and not _can_patch(test.path)
+
+
+@cache
+def _can_patch(file: Path) -> bool:
+    """Return whether a module can patch without the fixture, itself or through its helpers."""
+    source = file.read_text(encoding="utf-8")
+    if re.search(r"\bmock\b|MonkeyPatch[.(]", source):
+        return True
+    helpers = []
+    for module, names in _HELPER_PATTERN.findall(source):
+        stem = Path(__file__).parents[1].joinpath(*module.split("."))
+        helpers += stem.with_suffix(".py"), *(stem / f"{x}.py" for x in re.findall(r"\w+", names))
+    return any(_can_patch(helper) for helper in helpers if helper.is_file())
 
 
 def mark_suites(cases: Sequence[pytest.Function]) -> None:
@@ -96,4 +149,4 @@ def _choose(ids: Sequence[str], *named: str, every: int | None = None) -> set[st
 
 
 if __name__ == "__main__":
-    print(*JOBS_BY_SUITE[sys.argv[1]])
+    print(*(JOBS if sys.argv[1] == "full" else JOBS_BY_SUITE[sys.argv[1]]))

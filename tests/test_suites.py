@@ -10,7 +10,15 @@ import pytest
 import yaml
 
 from tests.helpers import REPO_ROOT
-from tests.suites import JOBS, JOBS_BY_SUITE, can_have_tests_of_job, find_job
+from tests.suites import (
+    JOBS,
+    JOBS_BY_SUITE,
+    NEVER_ROTATED,
+    TURNS,
+    can_have_tests_of_job,
+    find_job,
+    list_resting_cases,
+)
 
 TESTS = """
 import pytest
@@ -128,6 +136,19 @@ def test_cpu_time_includes_children_but_not_waiting(tmp_path: Path) -> None:
 def test_longest_match_gives_the_job_which_imports_the_file(test_id: str, job: str) -> None:
     assert find_job(test_id) == job
     assert can_have_tests_of_job(test_id.partition("::")[0], job)
+
+
+def test_each_case_of_a_large_table_runs_in_one_turn_and_the_others_in_all() -> None:
+    large = [f"tests/test_x.py::test_large[{n}]" for n in range(41)]
+    small = [f"tests/test_x.py::test_small[{n}]" for n in range(40)]
+    guards = [f"{NEVER_ROTATED[0]}::test_large[{n}]" for n in range(41)]
+    cases = [*large, *small, *guards]
+
+    resting = [list_resting_cases(cases, turn) for turn in range(7, 7 + TURNS)]
+
+    turns = [sum(case not in each for each in resting) for case in cases]
+    assert turns == [1] * 41 + [TURNS] * 81
+    assert [file for file in NEVER_ROTATED if not (REPO_ROOT / file).exists()] == []
 
 
 def test_jobs_name_tests_that_exist() -> None:

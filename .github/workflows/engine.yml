@@ -23,4 +23,4 @@ jobs:
       - uses: actions/setup-python@v5
         with:
           python-version: "3.11"
-      - run: .ci/engine ${{ matrix.job }}
+      - run: .ci/engine --all ${{ matrix.job }}

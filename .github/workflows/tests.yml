@@ -28,7 +28,7 @@ jobs:
       - uses: actions/setup-python@v5
         with:
           python-version: "3.11"
-      - run: .ci/full ${{ matrix.job }}
+      - run: .ci/full --all ${{ matrix.job }}
   versions:
     # The README's commands and a subset of the tests. Python 3.11 also gets the lowest dependencies.
     runs-on: ubuntu-latest

@@ -11,16 +11,28 @@ from netsim.core.portability import normalize_newlines
 
 
 @cache
-def hash_installation() -> str:
-    """Return a hash of netsim's code and data files, which is the same on every system."""
-    return hash_package(Path(str(files("netsim"))))
+def hash_installation(without: tuple[str, ...] = ()) -> str:
+    """Return a hash of netsim's code and data files, which is the same on every system.
+
+    Args:
+        without: The subpackages to leave out.
+    """
+    return hash_package(Path(str(files("netsim"))), without)
+
+
+def hash_package(root: Path, without: tuple[str, ...] = ()) -> str:
+    """Return a hash of the code and data files in a directory, apart from some of its folders."""
+    digest = hashlib.blake2b(digest_size=16)
+    for name, file_digest in _hash_files(root):
+        if name.partition("/")[0] not in without:
+            digest.update(name.encode() + b"\0" + file_digest)
+    return digest.hexdigest()
 
 
 @cache
-def hash_package(root: Path) -> str:
-    """Return a hash of the code and data files in a directory."""
-    digest = hashlib.blake2b(digest_size=16)
+def _hash_files(root: Path) -> list[tuple[str, bytes]]:
     paths = (path for path in root.rglob("*") if path.suffix in (".py", ".yaml", ".json"))
-    for name in sorted(path.relative_to(root).as_posix() for path in paths):
-        digest.update(name.encode() + b"\0" + normalize_newlines((root / name).read_bytes()))
-    return digest.hexdigest()
+    return [
+        (name, hashlib.blake2b(normalize_newlines((root / name).read_bytes())).digest())
+        for name in sorted(path.relative_to(root).as_posix() for path in paths)
+    ]

@@ -28,19 +28,36 @@ def get_or_create_cache_dir(name: str) -> str | None:
     return None if explain_unusable_cache_dir(name) else os.path.join(get_cache_root(), name)
 
 
+def find_readable_cache_dir(name: str) -> str | None:
+    """Return an existing subdirectory of the cache, unless other users could put code into it."""
+    directory = os.path.join(get_cache_root(), name)
+    try:
+        return None if _find_shared_directory(directory) else directory
+    except OSError:
+        return None
+
+
 def explain_unusable_cache_dir(name: str) -> str:
     """Return why a subdirectory of the cache cannot be used, or "" if it can."""
-    root = get_cache_root()
-    parent = os.path.dirname(root)
-    directory = os.path.join(root, name)
+    directory = os.path.join(get_cache_root(), name)
     try:
-        for path in (parent, root, directory):
-            os.makedirs(path, mode=0o700, exist_ok=True)
-            if not _is_private_directory(path, allow_sticky=path == parent):
-                return f"other users can write to {path}, so code in it cannot be trusted"
+        if path := _find_shared_directory(directory, create=True):
+            return f"other users can write to {path}, so code in it cannot be trusted"
     except OSError:
         return f"{directory} cannot be created"
     return "" if os.access(directory, os.W_OK) else f"{directory} is not writable"
+
+
+def _find_shared_directory(directory: str, *, create: bool = False) -> str | None:
+    """Return the first directory on the way to one in the cache that others can write to."""
+    root = get_cache_root()
+    parent = os.path.dirname(root)
+    for path in (parent, root, directory):
+        if create:
+            os.makedirs(path, mode=0o700, exist_ok=True)
+        if not _is_private_directory(path, allow_sticky=path == parent):
+            return path
+    return None
 
 
 def _is_private_directory(directory: str, *, allow_sticky: bool) -> bool:

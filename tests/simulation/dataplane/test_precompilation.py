@@ -16,7 +16,11 @@ import pytest
 
 from netsim.analysis.loading import loads
 from netsim.core import process_pool
-from netsim.core.cache_dir import explain_unusable_cache_dir, get_or_create_cache_dir
+from netsim.core.cache_dir import (
+    explain_unusable_cache_dir,
+    find_readable_cache_dir,
+    get_or_create_cache_dir,
+)
 from netsim.core.jit import code_cache, compiled, llvm
 from netsim.network.linux.conntrack import batches
 from netsim.network.linux.ipvs import cache, dispatch, wrr
@@ -119,6 +123,17 @@ def test_cache_is_disabled_if_directory_cannot_be_created(
     assert get_or_create_cache_dir("code") == str(tmp_path / "netsim" / "code")
 
 
+def test_cache_that_is_not_writable_is_still_read(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("NETSIM_CACHE_DIR", str(tmp_path))
+    assert find_readable_cache_dir("code") is None
+    filled = get_or_create_cache_dir("code")
+    monkeypatch.setattr(os, "access", lambda *_: False)  # Permissions would not stop root.
+
+    assert (get_or_create_cache_dir("code"), find_readable_cache_dir("code")) == (None, filled)
+
+
 @pytest.mark.parametrize("folder", [".", "netsim", "netsim/code"])
 @skip_on_windows("needs POSIX permissions")
 def test_cache_is_disabled_if_other_users_can_write_to_it(
@@ -129,6 +144,7 @@ def test_cache_is_disabled_if_other_users_can_write_to_it(
     assert cache_dir is not None
     (tmp_path / folder).chmod(0o777)
     assert get_or_create_cache_dir("code") is None
+    assert find_readable_cache_dir("code") is None
     assert str(tmp_path / folder) in explain_unusable_cache_dir("code")
     # With the sticky bit, as on /tmp, other users cannot replace a directory inside this one.
     (tmp_path / folder).chmod(0o1777)

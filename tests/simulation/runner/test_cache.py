@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import ast
 import errno
 import shutil
 import signal
+from functools import partial
 from importlib.metadata import EntryPoint
 from pathlib import Path
 from typing import Any
@@ -17,6 +19,7 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.loading import loads
+from netsim.core import build_id
 from netsim.core.packing import pack, unpack
 from netsim.network.drivers.overlay import OverlayDriver
 from netsim.results.result import ResultData
@@ -89,7 +92,7 @@ def test_key_has_code_libraries_and_plugins(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     point = EntryPoint("mine", "my_plugin", "")
-    compute = fingerprint.hash_environment.__wrapped__
+    compute = partial(fingerprint.hash_environment.__wrapped__, has_end_test=False)
     (tmp_path / "my_plugin.py").write_text("CELLS = 1")
     monkeypatch.syspath_prepend(tmp_path)
     hashes = {compute(), compute()}
@@ -99,6 +102,54 @@ def test_key_has_code_libraries_and_plugins(
     (tmp_path / "my_plugin.py").write_text("CELLS = 2")
 
     assert len(hashes | {compute()}) == 5
+
+
+@pytest.mark.parametrize(
+    ("file", "outdates_plain_run", "outdates_event_run"),
+    [
+        ("simulation/run.py", True, True),
+        ("data/tcp.yaml", True, True),
+        ("new_package/module.py", True, True),
+        ("analysis/failures/cases.py", False, True),
+        ("report/messages/run.yaml", False, False),
+    ],
+)
+def test_edit_outdates_only_the_runs_that_can_depend_on_it(
+    file: str,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    *,
+    outdates_plain_run: bool,
+    outdates_event_run: bool,
+) -> None:
+    def hash_with(text: str) -> list[str]:
+        root = tmp_path / text
+        (root / file).parent.mkdir(parents=True)
+        (root / file).write_text(text)
+        monkeypatch.setattr(fingerprint, "hash_installation", partial(build_id.hash_package, root))
+        return [fingerprint.hash_environment.__wrapped__(has_end_test=x) for x in (False, True)]
+
+    differs = [old != new for old, new in zip(hash_with("old"), hash_with("new"), strict=True)]
+
+    assert differs == [outdates_plain_run, outdates_event_run]
+
+
+@pytest.mark.slow
+def test_code_in_a_key_imports_no_code_outside_it() -> None:
+    """Imports inside functions count too."""
+    root = Path(netsim.__file__).parent
+    presenting, choosing = fingerprint.PRESENTING_PACKAGES, fingerprint.CHOOSING_PACKAGES
+    # `api` hands results to `report`, but has no test that ends a run.
+    for package in {x.name for x in root.iterdir() if x.is_dir()} - {*presenting, "api"}:
+        outside = presenting if package in choosing else presenting + choosing
+        starts = tuple(f"netsim.{name}" for name in outside)
+        for file in (root / package).rglob("*.py"):
+            source = file.read_text(encoding="utf-8")
+            if not any(start in source for start in starts):
+                continue
+            nodes = ast.walk(ast.parse(source))
+            imports = [ast.unparse(x) for x in nodes if isinstance(x, ast.Import | ast.ImportFrom)]
+            assert [x for x in imports if x.split()[1].startswith(starts)] == [], file
 
 
 @pytest.mark.slow

@@ -17,7 +17,7 @@ from typing import Any, NamedTuple, TypeVar, cast
 
 import numpy as np
 
-from netsim.core.cache_dir import get_or_create_cache_dir
+from netsim.core.cache_dir import find_readable_cache_dir, get_or_create_cache_dir
 from netsim.core.jit import types as jit_types
 from netsim.core.jit.backend import load_llvm
 from netsim.core.jit.code_cache import hash_module_and_imports, load_cached_code, store_cached_code
@@ -43,6 +43,8 @@ _FunctionT = TypeVar("_FunctionT", bound=Callable[..., Any])
 
 #: The directory of the code cache, or None if there is no private, writable one.
 CODE_CACHE_DIR = get_or_create_cache_dir("code")
+#: Without one, a cache that was filled earlier is still read, as in a container image.
+READ_ONLY_CODE_DIR = None if CODE_CACHE_DIR else find_readable_cache_dir("code")
 
 #: If set, it gets the function and the arguments whenever Python passes memory to an entry point.
 call_interceptor: ContextVar[Callable[..., Any] | None] = ContextVar("interceptor", default=None)
@@ -234,7 +236,8 @@ class CompileJob(NamedTuple):
         """Return the object code from memory or from the code cache, or None if there is none."""
         if self in _object_code_by_job:
             return _object_code_by_job[self]
-        return load_cached_code(self.function.__wrapped__, self.cache_key, CODE_CACHE_DIR)
+        directory = CODE_CACHE_DIR or READ_ONLY_CODE_DIR
+        return load_cached_code(self.function.__wrapped__, self.cache_key, directory)
 
     def store(self, object_code: bytes) -> None:
         """Keep the compiled object code, for this process and for later ones."""

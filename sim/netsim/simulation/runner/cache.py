@@ -3,7 +3,7 @@
 Files appear atomically, so concurrent commands need no lock. Any problem with the cache costs only
 the time to simulate again.
 
-A run is reused only with the same scenario, files, seed, netsim, plug-ins, Python and libraries.
+A run is reused only with the same scenario, files, seed and code (see `fingerprint`).
 Beyond about 1 GiB, the least recently used runs go, and nothing is stored with less than 256 MiB
 free. Commands can share the cache, and a damaged or read-only one costs only time.
 """
@@ -77,7 +77,8 @@ class RunCache:
         """Return the file of a run."""
         scenarios = job.model.scenario, job.built_from
         settings = job.engine, job.seed, job.is_trial, job.end_key, index
-        key = hash_environment(), [hash_scenario(each) for each in scenarios if each], settings
+        code = hash_environment(has_end_test=job.is_finished is not None)
+        key = code, [hash_scenario(each) for each in scenarios if each], settings
         name = hashlib.blake2b(repr(key).encode(), digest_size=20).hexdigest()
         return self.folder / name[:2] / name  # Each write lists its folder, so keep those small.
 
