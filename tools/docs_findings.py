@@ -20,6 +20,9 @@ file and line, an explanation, a fix and one of three severities:
 | `warning` | Data or requests can be lost, or the result can be inaccurate. |
 | `note` | Anything else that is worth knowing. |
 
+A finding's `verdict_effect` is `fails` for an error of Docker's or a certain failure on the path of
+requests, `prevents_pass` for a likely one, and otherwise `none`.
+
 Findings are sorted in the [order of harm](../glossary.md), and a short
 report is cut from its end. `netsim check`, the HTML report and
 `findings` in `result.json` have all of them.
@@ -82,12 +85,18 @@ def render_pages() -> dict[str, str]:
     return {"index.md": "\n".join(lines) + "\n", **pages}
 
 
+def _describe_effect(kind: FindingKind) -> str:
+    effects = {"fails": " Can fail a run.", "prevents_pass": " Can prevent a pass.", "none": ""}
+    return effects[kind.verdict_effect]
+
+
 def _render_page(code: str, kind: FindingKind) -> str:
     heading = SECTIONS[kind.group][0]
     group_link = f"[{heading}](index.md#{heading.lower().replace(' ', '-')})"
     return (
         f"{NOTICE}\n# {code}: {kind.title}\n\n"
-        f"Group: {group_link}. Default severity: {kind.severity}.\n\n{kind.why}\n\n"
+        f"Group: {group_link}. Default severity: {kind.severity}.{_describe_effect(kind)}\n\n"
+        f"{kind.why}\n\n"
         f"## Fix\n\n{kind.fix}\n"
     )
 

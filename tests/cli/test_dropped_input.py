@@ -23,7 +23,7 @@ def write_stack(web="", others="", image="example/web"):
 
 def list_blocking(file, overrides=None):
     findings = netsim.load(file, overrides).findings
-    return [(x.code, x.detail.params) for x in findings if x.kind.blocks_pass]
+    return [(x.code, x.detail.params) for x in findings if x.kind.lacks_input]
 
 
 def edit(old, new):

@@ -12,6 +12,7 @@ import pytest
 from netsim.core.messages import message
 from netsim.network.model.entities import PlacedService
 from netsim.network.path.unreachable_tasks import FINDING_UNREACHABLE_TASKS
+from netsim.results.finding_effects import settle_effects
 from netsim.results.metrics.backlog import BacklogGrowth, measure_backlog_growth
 from netsim.results.metrics.connection_limits import find_exhausted_limit
 from netsim.results.metrics.periods import Period
@@ -637,15 +638,17 @@ def test_nodes_without_a_baseline_need_no_cpu_credits() -> None:
 @pytest.mark.parametrize(
     ("code", "fields", "unmet"),
     [
-        ("loopback-only", {"subjects": ("web",), "severity": "error"}, {"serves": "fail"}),
-        ("loopback-only", {"subjects": ("idle",), "severity": "error"}, {}),
-        ("loopback-only", {"subjects": ("web",), "severity": "warning"}, {}),
+        ("loopback-only", {"subjects": ("web",)}, {"serves": "fail"}),
+        ("loopback-only", {"subjects": ("idle",)}, {}),
+        ("loopback-store", {"subjects": ("web",)}, {"findings": "inconclusive"}),
+        ("loopback-store", {"subjects": ("idle",)}, {}),
+        ("build-without-image", {"subjects": ("idle",)}, {"deploys": "fail"}),
         (
             "upstream-never-called",
             {"proxy_without_calls": "web"},
             {"services.web.upstreams": "inconclusive"},
         ),
-        ("upstream-never-called", {}, {}),
+        ("upstream-never-called", {"verdict_effect": "none"}, {}),
         ("cpu.limit", {}, {"limits.cpu.limit": "fail"}),
         (FINDING_UNREACHABLE_TASKS, {}, {"reachable": "fail"}),
         (FINDING_CONTRADICTS_MEASUREMENT, {}, {"measured": "inconclusive"}),
@@ -656,7 +659,10 @@ def test_finding_on_the_request_path_prevents_a_pass(
 ) -> None:
     finding = make_finding(code, ("stack.yml", 1), message("implicit.no_calls"))
     findings = [finding.model_copy(update=fields)]
-    monkeypatch.setattr("netsim.results.thresholds.implicit.collect_findings", lambda *_: findings)
+    monkeypatch.setattr(
+        "netsim.results.thresholds.implicit.collect_findings",
+        lambda model, *_: settle_effects(model, findings),
+    )
 
     assert list_unmet(make_busy_run(), services="{web: {ports: ['80:80']}, idle: {}}") == unmet
 

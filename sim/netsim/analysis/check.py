@@ -14,7 +14,7 @@ from netsim.network.limits import Limit, check_limits
 from netsim.network.model.required_ports import RequiredPort, list_required_ports
 from netsim.results.findings import collect_findings
 from netsim.scenario.assumptions import Unknown
-from netsim.scenario.findings import FINDING_WILL_NOT_DEPLOY, Finding
+from netsim.scenario.findings import Finding
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import Problem, ScenarioError
 from netsim.scenario.safety import is_assumed_service
@@ -63,7 +63,7 @@ class CheckData(AnalysisModel):
     @property
     def valid(self) -> bool:
         """Whether the scenario loads, Docker accepts its stack files and its services can serve."""
-        is_rejected = any(item.code == FINDING_WILL_NOT_DEPLOY for item in self.findings)
+        is_rejected = any(each.stops_deployment for each in self.findings)
         return not (self.problems or is_rejected or self.unable_to_serve)
 
     @property

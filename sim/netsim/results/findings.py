@@ -16,6 +16,7 @@ from netsim.network.model.manager_distance import (
 from netsim.network.model.required_ports import list_required_ports
 from netsim.network.model.rescheduling import can_change_node
 from netsim.results.docker_releases import list_docker_bug_findings
+from netsim.results.finding_effects import settle_effects
 from netsim.results.merged_findings import merge_findings
 from netsim.results.metrics.calls import find_failing_calls
 from netsim.results.metrics.run_metrics import RunMetrics
@@ -54,6 +55,7 @@ def collect_findings(
     They come from the input files, the capacity limits and the simulation. Those that match the
     scenario's ignore rules are dropped, except for a limit that keeps the swarm from starting.
     So are those that depend on an assumed input. Findings that say the same are merged.
+    Each has the effect that it has on the verdict of this model.
 
     Args:
         model: The model whose scenario and limits are reported.
@@ -81,6 +83,7 @@ def collect_findings(
     ]
     known = [each for each in others if each.kind.applies(unknowns)]
     findings += drop_ignored_findings(known, scenario.ignore_rules)
+    findings = settle_effects(model, findings)
     return merge_findings(sorted(findings, key=lambda finding: finding.rank), scenario.endpoints)
 
 
@@ -103,7 +106,10 @@ def _iter_final(metrics: RunMetrics) -> Iterator[Finding]:
         if is_new and _is_limit_known(limit, unknowns):
             detail = message("limit.after_events", detail=limit.detail)
             later = limit.model_copy(update={"detail": detail, "allows_start": True})
-            yield convert_limit_to_finding(later, model.scenario)
+            finding = convert_limit_to_finding(later, model.scenario)
+            # Of the later placements, only that on the survivors of a lasting fault is judged.
+            is_judged = metrics.surviving_model and metrics.surviving_model.down_nodes
+            yield finding if is_judged else finding.with_effect("none")
 
 
 def _is_limit_known(limit: Limit, unknowns: Collection[Unknown]) -> bool:
@@ -213,12 +219,17 @@ def convert_limit_to_finding(limit: Limit, scenario: Scenario) -> Finding:
         harm = HarmLevel.CANNOT_SERVE
     elif limit.status == "near":
         harm = HarmLevel.LOST_RESERVE
+    is_exceeded = finding.kind.group == "limit" and is_over and is_certain
+    is_violated = is_exceeded or limit.max is None or limit.blocks_simulation
+    is_load_known = limit.blocks_simulation or not scenario.is_load_assumed
+    if finding.kind.group == "limit" and not (is_violated and is_load_known):
+        finding = finding.with_effect("none")
     return finding.model_copy(
         update={
             "harm": harm,
             "severity": "error" if limit.status == "exceeded" else finding.severity,
             "subjects": path[1:2] if path[0] in _SCENARIO_SECTIONS_KEYED_BY_NAME else (),
-            "is_exceeded_limit": finding.kind.group == "limit" and is_over and is_certain,
+            "is_exceeded_limit": is_exceeded,
         }
     )
 

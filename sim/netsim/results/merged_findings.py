@@ -58,7 +58,7 @@ def _identify_kind(finding: Finding, services: Collection[str]) -> Hashable:
     if is_decisive:
         return None
     if is_about_services or finding.kind.group == "stack":
-        return finding.code, finding.severity
+        return finding.code, finding.severity, finding.verdict_effect
     if finding.kind.group == "risk":
         return finding.code, finding.severity, identify_apart_from_names(finding.detail)
     return None

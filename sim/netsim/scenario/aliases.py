@@ -10,10 +10,11 @@ in a container's networks in turn, and returns all its owners on the first netwo
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterable, Sequence
 
 from netsim.core.messages import message
 from netsim.scenario.calls import ClientSpecT, transform_clients
-from netsim.scenario.findings import Finding, make_finding
+from netsim.scenario.findings import Finding, VerdictEffect, make_finding
 from netsim.scenario.problems import PathTuple, Problem
 from netsim.scenario.schema.attachments import get_aliases
 from netsim.scenario.schema.networks import BUILT_IN_NETWORKS
@@ -189,5 +190,24 @@ class _NetworkAliasResolver:
             )
             location = self.collector.tree.get_position(path)[:2]
             fix = message("scenario.fix_shared_name", owners=[*owners, *others])
-            self.findings.append(make_finding("shared-name", location, detail, fix))
+            finding = make_finding("shared-name", location, detail, fix)
+            self.findings.append(
+                finding.with_effect(_rate_shared_name(caller, alias, owners, others))
+            )
         return owners
+
+
+def _rate_shared_name(
+    caller: str, alias: str, owners: Sequence[str], others: Iterable[str]
+) -> VerdictEffect:
+    """Return how certain it is that a name leads to a service that the caller does not mean.
+
+    A caller means the service of its own stack. An alias that several services state is deliberate.
+    """
+    stack_by_namesake = {
+        name: name.removesuffix(alias) for name in (*owners, *others) if name.endswith(f"_{alias}")
+    }
+    meant = [name for name, prefix in stack_by_namesake.items() if caller.startswith(prefix)]
+    if meant:
+        return "none" if set(owners) <= set(meant) else "fails"
+    return "prevents_pass" if len(stack_by_namesake.keys() & set(owners)) > 1 else "none"

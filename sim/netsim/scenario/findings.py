@@ -9,9 +9,16 @@ from __future__ import annotations
 
 from collections.abc import Collection, Hashable, Sequence
 from functools import cache
-from typing import Literal, NamedTuple, get_args
+from typing import Any, Literal, NamedTuple, get_args
 
-from pydantic import BaseModel, ConfigDict, Field, SerializationInfo, field_serializer
+from pydantic import (
+    BaseModel,
+    ConfigDict,
+    Field,
+    SerializationInfo,
+    field_serializer,
+    model_validator,
+)
 
 from netsim.core.data_files import load_data_table
 from netsim.core.grouping import group_by_key
@@ -24,6 +31,8 @@ from netsim.scenario.yaml_tree import YamlNode
 
 #: Ordered from worst to best.
 Severity = Literal["error", "warning", "note"]
+#: What a finding does to the verdict. Ordered from worst to best.
+VerdictEffect = Literal["fails", "prevents_pass", "none"]
 #: The only note that short reports and sweeps show, because it qualifies every figure.
 FINDING_NEWER_ENGINE = "newer-engine"
 #: Where a finding comes from. Exceeding a `limit` makes requests or tasks fail. A `risk` needs a
@@ -38,6 +47,8 @@ SourceLocation = YamlNode | tuple[str, int]
 FINDING_REFUSED_BY_DOCKER = "deploy-error"
 #: Code of the one finding that summarizes all `FINDING_REFUSED_BY_DOCKER` findings.
 FINDING_WILL_NOT_DEPLOY = "stack-rejected"
+#: The codes of the findings for which `docker stack deploy` ends with an error.
+REJECTION_CODES = (FINDING_WILL_NOT_DEPLOY, FINDING_REFUSED_BY_DOCKER, "build-without-image")
 #: Code of a finding about a proxy that exits at once or never becomes healthy.
 FINDING_PROXY_CANNOT_START = "proxy-cannot-start"
 #: Code of the note that a stack file is only a part, so that nothing follows from what it lacks.
@@ -68,6 +79,7 @@ class FindingKind(NamedTuple):
         title: A short name.
         why: What happens, and when.
         fix: What to do, for findings that have no more specific fix.
+        verdict_effect: The most that such a finding does to the verdict.
         severity: "error", "warning" or "note".
         messages: For a simulation warning, the codes of the messages that the engines emit.
         quotes_repeats: Whether merged findings keep their own texts, because each has other facts.
@@ -77,7 +89,8 @@ class FindingKind(NamedTuple):
         short: The harm and its condition in a few words. `{}` stands for the subjects.
         stands_in_for: A code that says it better, once its required inputs are known.
         qualifies_verdict: Whether the verdict names such a setting if it is on the request path.
-        blocks_pass: Whether the simulation lacks a part of the input, so that nothing may pass.
+        needs_requests: Whether `verdict_effect` holds only if requests depend on a subject.
+        lacks_input: Whether a part of the input is missing, so that no comparison is decided.
         proposals: The changes that `fix` describes, which are simulated for an event on its path.
     """
 
@@ -85,6 +98,7 @@ class FindingKind(NamedTuple):
     title: str
     why: str
     fix: str
+    verdict_effect: VerdictEffect
     severity: Severity = "warning"
     messages: Sequence[str] = ()
     quotes_repeats: bool = False
@@ -95,7 +109,8 @@ class FindingKind(NamedTuple):
     stands_in_for: str | None = None
     qualifies_verdict: bool = False
     proposals: Sequence[str] = ()
-    blocks_pass: bool = False
+    needs_requests: bool = False
+    lacks_input: bool = False
 
     def applies(self, unknowns: Collection[Unknown]) -> bool:
         """Return whether such a finding is reported while these inputs are only assumed."""
@@ -125,7 +140,7 @@ def _describe_engine_defect(defect: EngineDefect) -> FindingKind:
     ranges = "; ".join(f"from {first}, fixed in {fixed}" for first, fixed in defect.affected)
     why = f"In some Docker Engine releases ({ranges}), {defect.effect}."
     fix = f"Use a release with the fix. Source in moby/moby: {defect.source}."
-    kind = FindingKind("known_issue", defect.title, why, fix, defect.severity)
+    kind = FindingKind("known_issue", defect.title, why, fix, "none", defect.severity)
     return kind._replace(harm=HarmLevel.BRIEF_OUTAGE, requires=("nodes",))
 
 
@@ -134,7 +149,7 @@ def get_finding_kind(code: str) -> FindingKind:
 
     An unknown code, as in a result from another netsim release, gets a placeholder.
     """
-    return load_finding_kinds().get(code) or FindingKind("stack", code, "", "")
+    return load_finding_kinds().get(code) or FindingKind("stack", code, "", "", "none")
 
 
 class Finding(BaseModel):
@@ -150,6 +165,10 @@ class Finding(BaseModel):
     harm: HarmLevel = Field(
         default=HarmLevel.NONE,
         description="What it does to the users. Findings are sorted by this.",
+    )
+    verdict_effect: VerdictEffect = Field(
+        description="fails: it fails this run. prevents_pass: the verdict is at best inconclusive. "
+        "none: it changes no verdict, as when no request depends on its subjects."
     )
     file: str = Field(description="The file that contains the problem.")
     line: int = Field(description="The line number, counted from 1, or 0 for the whole file.")
@@ -177,6 +196,17 @@ class Finding(BaseModel):
         "other symptoms of it. `subjects`, `text` and `fix` cover them.",
     )
 
+    @model_validator(mode="before")
+    @classmethod
+    def _add_effect_of_earlier_release(cls, data: Any) -> Any:
+        """Fill in the effect for a stored result that has none. Warnings had no effect then."""
+        if not isinstance(data, dict) or "verdict_effect" in data:
+            return data
+        kind = get_finding_kind(str(data.get("code")))
+        has_counted = data.get("severity") == "error" or data.get("is_exceeded_limit")
+        effect = kind.verdict_effect if has_counted or kind.lacks_input else "none"
+        return data | {"verdict_effect": effect}
+
     @field_serializer("text")
     def _render_text(self, text: str, info: SerializationInfo) -> str:
         return info.context(self.full_detail) if callable(info.context) else text
@@ -196,6 +226,11 @@ class Finding(BaseModel):
     def with_harm(self, harm: HarmLevel) -> Finding:
         """Return a copy whose harm differs from that of its kind."""
         return self.model_copy(update={"harm": harm})
+
+    def with_effect(self, effect: VerdictEffect) -> Finding:
+        """Return a copy that does at most this to the verdict, because its evidence is weaker."""
+        weaker = max(self.verdict_effect, effect, key=get_args(VerdictEffect).index)
+        return self.model_copy(update={"verdict_effect": weaker})
 
     def drop_subjects(self, names: Collection[str]) -> Finding:
         """Return a copy of an unmerged finding that is no longer about some of its subjects."""
@@ -267,11 +302,15 @@ class Finding(BaseModel):
         return self.harm is not HarmLevel.NONE and self.severity != "note"
 
     @property
+    def stops_deployment(self) -> bool:
+        """Whether Docker rejects the stack for it. One finding stands for all errors of syntax."""
+        return self.code in REJECTION_CODES and self.code != FINDING_REFUSED_BY_DOCKER
+
+    @property
     def stops_service(self) -> bool:
-        """Whether a stack file shows that its subjects cannot serve, although they deploy."""
-        is_rejection = self.code in (FINDING_WILL_NOT_DEPLOY, FINDING_REFUSED_BY_DOCKER)
-        is_stack_error = self.kind.group == "stack" and self.severity == "error"
-        return is_stack_error and self.kind.harm is HarmLevel.CANNOT_SERVE and not is_rejection
+        """Whether the input shows that requests to its subjects fail, although they deploy."""
+        kind = self.kind
+        return self.severity == "error" and kind.verdict_effect == "fails" and kind.needs_requests
 
 
 def make_finding(
@@ -290,6 +329,7 @@ def make_finding(
         code=code,
         severity=get_finding_kind(code).severity,
         harm=get_finding_kind(code).harm,
+        verdict_effect=get_finding_kind(code).verdict_effect,
         file=file,
         line=line,
         subjects=_list_subjects(detail),

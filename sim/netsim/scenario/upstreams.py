@@ -40,7 +40,10 @@ def find_uncalled_upstreams(
             )
             fix = message("scenario.fix_upstreams", proxy=proxy)
             finding = make_finding("upstream-never-called", idle[0].location, detail, fix)
-            yield finding.model_copy(update={"proxy_without_calls": None if has_calls else proxy})
+            if has_calls:  # A scenario may leave out some routes.
+                yield finding.with_effect("none")
+            else:
+                yield finding.model_copy(update={"proxy_without_calls": proxy})
 
 
 def find_missing_calls(scenario: Scenario, new: Sequence[ConfiguredUpstream]) -> Iterator[Finding]:

@@ -485,7 +485,7 @@ def _list_doubts(
     """Yield the reasons, apart from single metrics, for which a regression is not ruled out."""
     if a.interrupted or b.interrupted:
         yield message("analysis.side_interrupted")
-    dropped = (each for side in (b, a) for each in side.findings if each.kind.blocks_pass)
+    dropped = (each for side in (b, a) for each in side.findings if each.kind.lacks_input)
     if first := next(dropped, None):
         yield first.detail
     workloads = {renames.get("load", name) for name in a.workload_metrics}

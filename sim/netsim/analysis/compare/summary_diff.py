@@ -95,6 +95,6 @@ def list_new_findings(a: ResultData, b: ResultData, renames: Renames) -> list[Fi
         for finding in b.findings
         if finding.severity != "note"
         and finding.kind.group != "simulation"
-        and not finding.kind.blocks_pass  # It leaves the comparison undecided.
+        and not finding.kind.lacks_input  # It leaves the comparison undecided.
         and any(key not in ranks or finding.rank < ranks[key] for key in finding.keys)
     ]

@@ -29,7 +29,6 @@ from netsim.results.schema.summary import Summary
 from netsim.results.schema.thresholds import Status, ThresholdResult, combine_statuses
 from netsim.results.thresholds.baseline import BaselineAndCurrentSamples
 from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
-from netsim.results.thresholds.implicit import judge_stack_file
 from netsim.results.thresholds.judge import judge, judge_recovery, select_reported
 from netsim.results.thresholds.verdict import build_condition_verdict, build_verdict
 from netsim.scenario.key_paths import parse_key_path
@@ -177,7 +176,6 @@ def list_reported_checks(
     texts = [each.text for each in parse_thresholds(original.experiment.system)]
     checks = [*original.checks, *judge_matrix(original.experiment, matrix).checks]
     checks += _complete_redundancy_checks(original.experiment, redundancy)
-    checks += judge_stack_file(original.experiment.system)
     # The scenario's thresholds keep their order, and the default checks follow.
     checks.sort(key=lambda check: len(texts) if check.implicit else texts.index(check.text))
     reported = select_reported(checks)

@@ -62,6 +62,7 @@ from netsim.importers.stack.programs import (
 )
 from netsim.importers.stack.proxies import list_proxies
 from netsim.importers.stack.replica_sets import list_replica_sets
+from netsim.importers.stack.request_path import find_auxiliary_services
 from netsim.importers.stack.routing_labels import (
     has_default_network,
     has_only_docker_provider,
@@ -81,6 +82,7 @@ from netsim.scenario.findings import (
     FINDING_OVERRIDE_FILE,
     FINDING_REFUSED_BY_DOCKER,
     Finding,
+    VerdictEffect,
     make_finding,
 )
 from netsim.scenario.ignore_rules import IgnoreRule, drop_ignored_findings
@@ -317,7 +319,28 @@ def _find_unreachable_callees(stack: Stack, calls: Sequence[StackCall]) -> Itera
             detail = message("stack.no_common_network", caller=call.source, callee=call.to)
             networks = list(stack.services[call.to].networks)
             fix = message("stack_fix.attach_network", service=call.source, networks=networks)
-            yield make_finding("no-common-network", (call.file, call.line), detail, fix)
+            finding = make_finding("no-common-network", (call.file, call.line), detail, fix)
+            yield finding.with_effect(_rate_lost_call(stack, calls, call))
+
+
+def _rate_lost_call(stack: Stack, calls: Sequence[StackCall], call: StackCall) -> VerdictEffect:
+    """Return how certain it is that requests fail without a call.
+
+    Services often share one list of variables, so an address alone does not prove a call. That of a
+    database does if no other service can reach the database.
+    """
+    if call.kind == "background" or call.to in find_auxiliary_services(stack, calls):
+        return "none"
+    if not stack.services[call.to].has_tasks:
+        return "none"
+    is_only_user = not any(
+        each.to == call.to and each.kind != "background"
+        for each in calls
+        if stack.list_shared_networks(each.source, each.to)
+    )
+    is_database = infer_service_role(stack.services[call.to]) == "database"
+    is_certain = call.source in list_proxies(stack) or (is_database and is_only_user)
+    return "fails" if is_certain else "prevents_pass"
 
 
 def _may_be_for_browsers(stack: Stack, call: StackCall) -> bool:

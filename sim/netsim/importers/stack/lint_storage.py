@@ -261,7 +261,7 @@ def find_replicas_with_conflicting_data(stack: Stack) -> Iterator[Finding]:
         finding = make_finding("unreplicated-data", node, detail, fix)
         if not identify_service(service).has_data:
             # Nothing is lost, but requests get other answers.
-            finding = finding.with_harm(HarmLevel.LASTING_OUTAGE)
+            finding = finding.with_harm(HarmLevel.LASTING_OUTAGE).with_effect("none")
         yield finding
 
 

@@ -8,6 +8,7 @@ from collections.abc import Collection, Iterator
 from netsim.core.harm_levels import HarmLevel
 from netsim.core.messages import message
 from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.programs import identify_service
 from netsim.importers.stack.routing_labels import (
     get_routing_labels,
     has_default_network,
@@ -35,7 +36,13 @@ def find_unseen_traefik_labels(stack: Stack) -> Iterator[Finding]:
             fix = message("stack_fix.copy_labels")
             is_unrouted = _has_router(labels) and not _has_router(seen)
             code = "traefik-labels" if is_unrouted else "ignored-setting"
-            yield make_finding(code, unseen[0], detail, fix)
+            finding = make_finding(code, unseen[0], detail, fix)
+            # A Traefik of another stack may have the docker provider, which reads these labels.
+            yield finding if _has_own_traefik(stack) else finding.with_effect("prevents_pass")
+
+
+def _has_own_traefik(stack: Stack) -> bool:
+    return any(identify_service(each).product == "traefik" for each in stack.services.values())
 
 
 def _describe_docker_provider(stack: Stack, traefik: StackService) -> Finding:
@@ -48,7 +55,8 @@ def _describe_docker_provider(stack: Stack, traefik: StackService) -> Finding:
     ]
     if not routed:
         detail = message("stack.traefik_local_tasks", service=traefik.name)
-        return make_finding("traefik-local-tasks", traefik.location, detail)
+        finding = make_finding("traefik-local-tasks", traefik.location, detail)
+        return finding.with_effect("prevents_pass")
     detail = message("stack.traefik_unread_labels", service=traefik.name, routed=routed)
     finding = make_finding("traefik-local-tasks", traefik.location, detail)
     return finding.with_harm(HarmLevel.CANNOT_SERVE)

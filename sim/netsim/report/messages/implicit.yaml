@@ -73,3 +73,6 @@ may_reject: >-
 near_cpu_baseline: >-
   {{ node }} uses {{ ratio | number(2) }} times its CPU baseline, which is too close to decide; use more runs
 whole_input: the simulation has the whole input
+no_doubt: no finding casts doubt on the requests
+settle_doubt: >-
+  Correct that, or add "x-netsim: {ignore: [{{ finding }}]}" if it is intended.

@@ -211,7 +211,8 @@ def _describe_thresholds(result: ResultData) -> Verdict:
     if "deploys" in stack_checks:
         return Verdict("FAIL", f"{_count_risks(result)} {_REJECTED}", "bad")
     if stack_checks:
-        names = dict.fromkeys(n for x in result.findings if x.stops_service for n in x.subjects)
+        failing = [x for x in result.findings if x.stops_service and x.verdict_effect == "fails"]
+        names = dict.fromkeys(name for each in failing for name in each.subjects)
         listed = join_with_conjunction(list(names), limit=3)
         return Verdict("FAIL", f"{_count_risks(result)} {listed} cannot serve requests.", "bad")
     if result.status == "estimate":

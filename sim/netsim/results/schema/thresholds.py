@@ -12,6 +12,8 @@ from netsim.results.schema.place import Place
 
 #: The `text` of the check that closed-loop users saturate no resource. Only the max load has it.
 USERS_CAPACITY_CHECK = "capacity.users"
+#: The `text` of the check that `docker stack deploy` accepts the stack files.
+DEPLOYS_CHECK = "deploys"
 
 Status = Literal["pass", "fail", "inconclusive"]
 STATUSES_WORST_FIRST: tuple[Status, ...] = ("fail", "inconclusive", "pass")
@@ -104,7 +106,8 @@ class ThresholdResult(ResultModel):
     @property
     def is_model_caveat(self) -> bool:
         """Whether it is about an input or a mechanism, so that no run can decide it."""
-        return self.kind in ("calibration", "policy", "upstreams", "input")
+        is_rejection = (self.kind, self.text) == ("stack", DEPLOYS_CHECK)
+        return is_rejection or self.kind in ("calibration", "policy", "upstreams", "input")
 
     def is_at(self, *kinds: str) -> bool:
         """Return whether its place is of one of these kinds, such as `queue`."""

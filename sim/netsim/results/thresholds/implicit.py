@@ -6,11 +6,12 @@ They keep a run from passing while the swarm is plainly unhealthy. In the order 
 2. Sessions stay connected.
 3. Queues and asynchronous calls keep up, and their work does not fail.
 4. CPU credits, hard limits, services and resources suffice for the load.
-5. Tasks stay healthy and reachable.
-6. The model can be trusted. If it cannot, the verdict is inconclusive.
-7. The stack can serve, Docker accepts every task, and rolling updates and scaling complete.
+5. Tasks stay healthy.
+6. No finding has an effect on the verdict.
+7. The model can be trusted. If it cannot, the verdict is inconclusive.
+8. Rolling updates and scaling complete.
 
-Only the last applies if netsim had to assume the load. `thresholds: []` turns all of them off.
+Only 6 and 8 apply if netsim had to assume the load. `thresholds: []` turns all of them off.
 """
 
 from __future__ import annotations
@@ -19,10 +20,7 @@ from collections.abc import Iterator, Sequence
 
 from netsim.core.criteria import BUSY_UTILIZATION
 from netsim.core.messages import Message, message
-from netsim.network.limits.max_connections import enforced_connection_limits
 from netsim.network.limits.proxies import check_backend_slots
-from netsim.network.model.entities import Model
-from netsim.network.path.unreachable_tasks import FINDING_UNREACHABLE_TASKS
 from netsim.results.findings import collect_findings
 from netsim.results.impact.health_checks import list_unhealthy_services
 from netsim.results.measured_load import explain_possible_overload
@@ -33,21 +31,14 @@ from netsim.results.schema.place import Place
 from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.results.thresholds import work_kinds
 from netsim.results.thresholds.accounts import judge_backlog
+from netsim.results.thresholds.findings import judge_findings
 from netsim.results.thresholds.lost_data import judge_data
 from netsim.results.thresholds.saturation import judge_capacity, judge_cpu_credits
 from netsim.results.thresholds.verdict import (
     build_condition_verdict,
 )
-from netsim.scenario.fan_out import list_used_endpoints
-from netsim.scenario.findings import FINDING_WILL_NOT_DEPLOY, Finding
-from netsim.scenario.measurement_fit import FINDING_CONTRADICTS_MEASUREMENT
 from netsim.scenario.open_load import split_endpoints_by_load
 from netsim.scenario.schema.root import Scenario
-
-#: The findings of limits whose value may be a guess. They only fail if the limit is enforced.
-_LIMITS_WITH_ASSUMED_DEFAULTS = ("connections", "open-files")
-#: The finding for a task that dockerd rejects, although the simulation starts it.
-_FINDING_REJECTED_TASK = "cpu.limit"
 
 
 def evaluate_implicit_thresholds(metrics: RunMetrics) -> list[ThresholdResult]:
@@ -61,95 +52,46 @@ def evaluate_implicit_thresholds(metrics: RunMetrics) -> list[ThresholdResult]:
         return []
     warnings = (warning for record in metrics.records for warning in record.warnings)
     findings = collect_findings(metrics.measured_model, warnings)
+    of_findings = list(judge_findings(findings))
     verdicts: list[ThresholdResult] = []
-    if not scenario.is_load_assumed:
-        verdicts += _judge_load(metrics, findings)
-    verdicts += _judge_stack(scenario, findings)
-    verdicts += [_fail_limit(each) for each in findings if each.code == _FINDING_REJECTED_TASK]
+    if scenario.is_load_assumed:
+        # Without a load or a threshold, there is no pass to prevent.
+        can_pass = scenario.thresholds or any(x.is_incomplete for x in scenario.assumptions)
+        verdicts += [each for each in of_findings if can_pass or each.status == "fail"]
+    else:
+        verdicts += _judge_load(metrics, [each for each in of_findings if each.kind == "limit"])
+        verdicts += [each for each in of_findings if each.kind != "limit"]
+        verdicts += _judge_model_validity(metrics)
     verdicts += _judge_rollouts(scenario, metrics.records)
     if not scenario.are_nodes_assumed:
         verdicts += judge_data(metrics)
     return verdicts
 
 
-def judge_stack_file(scenario: Scenario) -> list[ThresholdResult]:
-    """Return a failure if `docker stack deploy` would reject a stack file.
+def _judge_load(
+    metrics: RunMetrics, exceeded_limits: Sequence[ThresholdResult]
+) -> Iterator[ThresholdResult]:
+    """Yield the verdicts that depend on the load.
 
-    Only the verdict includes it, so that the other answers still describe the corrected file.
+    Formulas predict the usage of a limit, so it fails even if a run is too short to reach it.
     """
-    rejections = [each for each in scenario.findings if each.code == FINDING_WILL_NOT_DEPLOY]
-    if not (rejections and scenario.has_implicit_thresholds):
-        return []
-    condition = message("implicit.deploys")
-    return [build_condition_verdict("stack", "deploys", condition, rejections[0].detail)]
-
-
-def judge_input(scenario: Scenario) -> list[ThresholdResult]:
-    """Return an inconclusive verdict if the simulation lacks input that can decide the others."""
-    findings = [each for each in scenario.findings if each.kind.blocks_pass]
-    has_load = not scenario.is_load_assumed or any(x.is_incomplete for x in scenario.assumptions)
-    if not (findings and scenario.has_implicit_thresholds and (has_load or scenario.thresholds)):
-        return []
-    condition = message("implicit.whole_input")
-    reason = message("merged.sentences", sentences=[each.detail for each in findings[:3]])
-    return [build_condition_verdict("input", "input", condition, reason, "inconclusive")]
-
-
-def _judge_stack(scenario: Scenario, findings: Sequence[Finding]) -> Iterator[ThresholdResult]:
-    """Yield a failure if the stack file shows that a service on the request path cannot serve."""
-    fatal = [each for each in findings if each.stops_service]
-    used = set(list_used_endpoints(scenario)) if fatal else set()
-    for finding in fatal:
-        if not used.isdisjoint(finding.subjects):
-            yield build_condition_verdict(
-                "stack", "serves", message("implicit.serves"), finding.detail
-            )
-            return
-
-
-def _judge_load(metrics: RunMetrics, findings: Sequence[Finding]) -> Iterator[ThresholdResult]:
-    """Yield the verdicts that depend on the load."""
     scenario = metrics.model.scenario
     for kind in work_kinds.KINDS:
         yield from kind.list_default_checks(metrics)
     yield from judge_cpu_credits(metrics)
-    yield from _judge_limits(metrics, findings)
+    yield from exceeded_limits or _judge_limits_of_survivors(metrics)
     open_loop_endpoints, _ = split_endpoints_by_load(scenario)
     for name in sorted(open_loop_endpoints):
         yield from judge_backlog(Place("service", name), metrics)
     yield from judge_capacity(metrics)
     yield from _judge_health(metrics)
-    yield from _judge_reachability(findings)
-    yield from _judge_model_validity(metrics, findings)
 
 
-def _judge_limits(metrics: RunMetrics, findings: Sequence[Finding]) -> list[ThresholdResult]:
-    """Fail the limits that the swarm exceeds, or else those that its surviving nodes exceed."""
-    if exceeded := _fail_exceeded_limits(metrics.measured_model, findings):
-        return exceeded
+def _judge_limits_of_survivors(metrics: RunMetrics) -> list[ThresholdResult]:
     survivors = metrics.surviving_model
     if survivors is None or not survivors.down_nodes:
         return []
-    return _fail_exceeded_limits(survivors, collect_findings(survivors))
-
-
-def _fail_exceeded_limits(model: Model, findings: Sequence[Finding]) -> list[ThresholdResult]:
-    """Return a failed verdict for each kind of exceeded capacity limit, such as a conntrack table.
-
-    Usage is predicted by formulas, so a limit fails even if a run is too short to reach it.
-    """
-    first_by_code = {}
-    for finding in (each for each in reversed(findings) if each.is_exceeded_limit):
-        is_assumed = finding.code in _LIMITS_WITH_ASSUMED_DEFAULTS
-        enforced = (limit.detail for limit in enforced_connection_limits(model))
-        if not is_assumed or finding.detail in enforced:
-            first_by_code[finding.code] = finding
-    return [_fail_limit(finding) for finding in first_by_code.values()]
-
-
-def _fail_limit(finding: Finding) -> ThresholdResult:
-    condition = message("implicit.limit", limit=finding.code)
-    return build_condition_verdict("limit", f"limits.{finding.code}", condition, finding.detail)
+    return list(judge_findings([x for x in collect_findings(survivors) if x.is_exceeded_limit]))
 
 
 def _judge_health(metrics: RunMetrics) -> Iterator[ThresholdResult]:
@@ -160,38 +102,14 @@ def _judge_health(metrics: RunMetrics) -> Iterator[ThresholdResult]:
         yield build_condition_verdict("health", "healthy", message("implicit.healthy"), reason)
 
 
-def _judge_reachability(findings: Sequence[Finding]) -> Iterator[ThresholdResult]:
-    """Yield one failure if any tasks cannot be reached."""
-    for finding in findings:
-        if finding.code == FINDING_UNREACHABLE_TASKS:
-            condition = message("implicit.reachable")
-            yield build_condition_verdict("reachability", "reachable", condition, finding.detail)
-            return
-
-
-def _judge_model_validity(
-    metrics: RunMetrics, findings: Sequence[Finding]
-) -> Iterator[ThresholdResult]:
-    """Yield an inconclusive verdict for each gap in the inputs that could hide an overload."""
-    for finding in findings:
-        if proxy := finding.proxy_without_calls:
-            condition = message("implicit.forwards", proxy=proxy)
-            reason = message("implicit.no_calls")
-            yield build_condition_verdict(
-                "upstreams", f"services.{proxy}.upstreams", condition, reason, "inconclusive"
-            )
+def _judge_model_validity(metrics: RunMetrics) -> Iterator[ThresholdResult]:
+    """Yield an inconclusive verdict for each gap in the model that could hide an overload."""
     for limit in check_backend_slots(metrics.model):
         if limit.usage > 1 and _get_utilization(metrics) * limit.usage > BUSY_UTILIZATION:
             condition = message("implicit.slots")
             yield build_condition_verdict(
                 "upstreams", f"limits.{limit.id}", condition, limit.detail, "inconclusive"
             )
-    missed = [each for each in findings if each.code == FINDING_CONTRADICTS_MEASUREMENT]
-    if missed:
-        condition = message("implicit.reproduces")
-        yield build_condition_verdict(
-            "calibration", "measured", condition, missed[0].detail, "inconclusive"
-        )
     if risk := explain_possible_overload(metrics):
         yield build_condition_verdict(
             "calibration", "headroom", message("implicit.headroom"), risk, "inconclusive"

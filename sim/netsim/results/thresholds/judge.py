@@ -10,7 +10,7 @@ from netsim.results.thresholds import work_kinds
 from netsim.results.thresholds.baseline import BaselineAndCurrentSamples
 from netsim.results.thresholds.evaluate import evaluate_thresholds
 from netsim.results.thresholds.hazards import flag_hazards
-from netsim.results.thresholds.implicit import evaluate_implicit_thresholds, judge_input
+from netsim.results.thresholds.implicit import evaluate_implicit_thresholds
 from netsim.results.thresholds.policies import flag_approximated_policies
 
 #: The implicit thresholds that find what the others miss, and otherwise repeat their failure.
@@ -33,7 +33,6 @@ def judge(
     checks = [
         *evaluate_thresholds(metrics.model.scenario, metrics, baseline),
         *evaluate_implicit_thresholds(metrics),
-        *judge_input(metrics.model.scenario),
     ]
     return flag_hazards(metrics, flag_approximated_policies(metrics, checks))
 
