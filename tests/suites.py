@@ -56,6 +56,12 @@ JOBS = {job: starts for jobs in JOBS_BY_SUITE.values() for job, starts in jobs.i
 #: A test with more `full` cases than this runs one of `TURNS` parts of them in a rotation.
 MAX_WHOLE_TABLE = 40
 TURNS = 10
+#: These take minutes each, so a turn runs one. `large` always runs, because it also shows that
+#: the guard against runaway runs lets 1,000 nodes with 10,000 tasks finish.
+ALTERNATING = tuple(
+    f"tests/benchmarks/test_totals.py::test_work_and_memory_do_not_grow[{case}]"
+    for case in ("hot-uplink", "network-heavy", "one-application", "medium")
+)
 #: These guard against faults that only the long suites have found, so all their cases always run.
 NEVER_ROTATED = (
     "tests/analysis/experiment/test_draws.py",
@@ -86,11 +92,11 @@ def can_have_tests_of_job(file: str, job: str) -> bool:
 
 
 def list_resting_cases(test_ids: Sequence[str], turn: int) -> set[str]:
-    """Return the cases of large tables that a turn leaves out. Each runs once in `TURNS` turns."""
+    """Return the cases that a turn leaves out. Each runs at least once in `TURNS` turns."""
     tables = defaultdict(list)
     for test_id in test_ids:
         tables[test_id.partition("[")[0]].append(test_id)
-    resting = set()
+    resting = set(ALTERNATING) - {ALTERNATING[turn % len(ALTERNATING)]}
     for test, cases in tables.items():
         if len(cases) > MAX_WHOLE_TABLE and not test.startswith(NEVER_ROTATED):
             # In their own order, every tenth case could have the same value of a parameter.

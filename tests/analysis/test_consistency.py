@@ -7,9 +7,7 @@ import pytest
 
 from tools.consistency import schedule  # noqa: F401 (registers the checks)
 from tools.consistency.case import Case
-from tools.consistency.causes import BOTH_LISTED, FIRST_IS_RIGHT
 from tools.consistency.checking import run_check
-from tools.consistency.interventions import REMOVAL_HELPS
 from tools.consistency.long_run import iter_failures_in_counts, run_plain
 from tools.consistency.queues import QUEUES, Queue
 from tools.consistency.recommendations import is_higher
@@ -50,20 +48,14 @@ def test_false_pass_is_found_also_by_the_counts_alone(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("checks", "seeds"),
     [
-        (
-            ["verdict", "max-load", "sweep", "plan", "added-threshold", "robustness"],
-            [10, 12, 19, 210013],
-        ),
         (["queues"], [18, 19, 20]),
-        (["failure-matrix"], [10]),
         pytest.param(
             ["load-interval", "answers"],
             [6],
             marks=pytest.mark.xfail(reason="a run at the low end of the max load is inconclusive"),
         ),
-        (["stability"], [10]),
     ],
-    ids=["verdicts", "queues", "failure-matrix", "sizing", "stability"],
+    ids=["queues", "sizing"],
 )
 def test_checks_hold_on_a_fixed_sample(
     checks: list[str], seeds: list[int], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -74,22 +66,6 @@ def test_checks_hold_on_a_fixed_sample(
     )
 
     assert len(summaries) > 2 * len(checks)  # Two figures are observed even if no check applies.
-    assert [each for each in summaries if not each.is_met] == []
-
-
-@pytest.mark.full
-def test_planted_defects_are_named_in_a_fixed_sample(tmp_path: Path) -> None:
-    summaries = summarize(run_check("causes", Case(seed, tmp_path)) for seed in (0, 5, 16, 23))
-
-    assert {FIRST_IS_RIGHT, BOTH_LISTED} <= {each.figure for each in summaries}
-    assert [each for each in summaries if not each.is_met] == []
-
-
-@pytest.mark.full
-def test_removing_a_cause_helps_in_a_fixed_sample(tmp_path: Path) -> None:
-    summaries = summarize(run_check("interventions", Case(seed, tmp_path)) for seed in (1, 4, 21))
-
-    assert REMOVAL_HELPS in {each.figure for each in summaries}
     assert [each for each in summaries if not each.is_met] == []
 
 

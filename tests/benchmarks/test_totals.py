@@ -17,6 +17,7 @@ MAX_GROWTH_FACTOR = 1.1
 RECORDED = {case: each for case, each in read_results(RESULTS_FILE).items() if each.get("totals")}
 
 
+@pytest.mark.sample("quickstart", "first-stack")
 @pytest.mark.parametrize("case", SMALL_CASES)
 def test_runs_and_events_do_not_grow(case: str) -> None:
     recorded = RECORDED[case]["totals"]

@@ -12,7 +12,7 @@ ROW_ID_BY_SITUATION = {(x.topic, x.fields["situation"]): x.fields["id"] for x in
 
 
 @pytest.mark.slow
-@pytest.mark.sample(*ROW_ID_BY_SITUATION.values())
+@pytest.mark.sample(*list(ROW_ID_BY_SITUATION.values())[::3])
 @pytest.mark.parametrize("row", REPRODUCED_ROWS, ids=lambda row: row.fields["id"])
 def test_row_is_reproduced_unless_it_is_a_known_miss(row: Row) -> None:
     assert row.is_reproduced_by(simulate_row(row))

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 import netsim
+from tests.known_misses import known_miss
 from validation.kernel_lab.recordings import Row, predict, read_rows
 
 #: The figures outside their tolerance, which validation/kernel_lab lists.
@@ -19,7 +20,7 @@ MISSES = {
     "path-silent-vxlan x.mean",
     "udp-slow-reader-200B x.p50",
 }
-#: One case for each mechanism runs by default.
+#: One case for each mechanism runs for every change.
 QUICK_CASES = (
     "accept-idle-server-40ms",
     "beside-bulk",
@@ -35,7 +36,7 @@ ROWS = [
     pytest.param(
         row,
         id=f"{row.case}-{row.metric}",
-        marks=() if row.case.startswith(QUICK_CASES) else pytest.mark.slow,
+        marks=() if row.case.startswith(QUICK_CASES) else pytest.mark.full,
     )
     for row in read_rows("development") + read_rows("held-out") + read_rows("fabric")
 ]
@@ -44,9 +45,11 @@ ROWS = [
 @pytest.mark.slow
 @pytest.mark.parametrize("row", ROWS)
 def test_prediction_agrees_with_linux(row: Row) -> None:
-    if row.case == "bytes-pool-40kB":
-        pytest.xfail("the lab's receiver has no GRO, and sends more than one ACK for each skb")
     value = predict(row)
+    if row.case == "bytes-pool-40kB":
+        reason = "the lab's receiver has no GRO, and sends more than one ACK for each skb"
+        with known_miss(reason, error=value / row.measured - 1, at_most=0.52):
+            assert row.agrees_with(value)
     assert 0.5 < value / row.measured < 2
     assert row.agrees_with(value) or f"{row.case} {row.metric}" in MISSES
 

@@ -14,6 +14,7 @@ import pytest
 
 from netsim.analysis.loading import loads
 from tests.helpers import REPO_ROOT, SECOND_PS, simulate_with_log
+from tests.known_misses import known_miss
 
 MEASURED = json.loads((REPO_ROOT / "tests/data/lab/overload.json").read_text(encoding="utf-8"))
 ONE_SERVER = """netsim: 1
@@ -82,13 +83,8 @@ def test_many_processes_under_a_limit_answer_nothing_until_the_backlog_is_gone(c
     assert np.count_nonzero((completed_s > 6) & (completed_s < 30)) <= (0 if cores == 2 else 8)
 
 
-P99_MISS = pytest.mark.xfail(reason="the median error is 10.01%, and single rows are 35% off")
-
-
 @pytest.mark.full
-@pytest.mark.parametrize(
-    ("percent", "tolerance"), [(50, 0.05), pytest.param(99, 0.1, marks=P99_MISS)]
-)
+@pytest.mark.parametrize(("percent", "tolerance"), [(50, 0.05), (99, 0.1)])
 def test_throttled_latency_matches_the_real_kernel(percent: int, tolerance: float) -> None:
     errors = []
     for row in MEASURED["throttling"]:
@@ -104,4 +100,9 @@ def test_throttled_latency_matches_the_real_kernel(percent: int, tolerance: floa
         latency_ms = (log.finish_ps - log.start_ps)[log.outcome == 0] / 1e9
         errors.append(np.percentile(latency_ms, percent) / row[f"p{percent}_ms"] - 1)
 
-    assert np.median(np.abs(errors)) <= tolerance
+    error = np.median(np.abs(errors))
+    if percent == 99:
+        assert np.abs(errors).max() <= 0.36
+        with known_miss("the p99 is just outside its tolerance", error=error, at_most=0.101):
+            assert error <= tolerance
+    assert error <= tolerance

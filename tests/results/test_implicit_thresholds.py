@@ -272,6 +272,7 @@ def test_one_burst_before_an_early_event_is_no_certain_failure(tmp_path: Path) -
 
 
 @pytest.mark.slow
+@pytest.mark.sample(every=4)
 @pytest.mark.parametrize(
     ("seed", "runs", "duration", "unmet"),
     [

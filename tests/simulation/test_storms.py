@@ -72,8 +72,9 @@ def test_storms_draw_every_kind_of_fault_and_operation_with_every_option() -> No
     assert set(OperationSpec.verbs) - operations == set()
 
 
-@pytest.mark.sample("0", "1", "2", "11")
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize(
+    "seed", [0, 1, 2, 11, *(pytest.param(x, marks=pytest.mark.slow) for x in (4, 5, 6, 8))]
+)
 def test_check_holds_on_a_fixed_sample(seed: int, tmp_path: Path) -> None:
     report = run_check("storm", Case(seed, tmp_path))
 

@@ -40,6 +40,7 @@ from tools.consistency import (  # noqa: F401 (importing a module registers its 
     scale,
     screening,
     sizing,
+    spare_nodes,
     stability,
     stacks,
     storm,

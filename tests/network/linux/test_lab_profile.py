@@ -8,6 +8,7 @@ import statistics
 
 import pytest
 
+from tests.known_misses import known_miss
 from validation.hosts import fit
 
 PerformanceByPath = dict[str, fit.PathPerformance]
@@ -61,12 +62,16 @@ def test_distinguishable_rtts_are_in_the_measured_order(predicted: PerformanceBy
 
 
 @pytest.mark.slow
-@pytest.mark.xfail(
-    strict=True, reason="host to container had the lowest RTT, but within the measurement noise"
-)
 def test_all_median_rtts_are_in_the_measured_order(predicted: PerformanceByPath) -> None:
     expected = sorted(MEASURED, key=lambda path: MEASURED[path].rtt_us)
-    assert sorted(predicted, key=lambda path: predicted[path].rtt_us) == expected
+    swapped_gaps = [
+        MEASURED[slower].rtt_us / MEASURED[faster].rtt_us - 1
+        for faster, slower in itertools.combinations(expected, 2)
+        if predicted[faster].rtt_us > predicted[slower].rtt_us
+    ]
+    reason = "host to container had the lowest RTT, but within the measurement noise"
+    with known_miss(reason, error=max(swapped_gaps, default=0), at_most=0.02):
+        assert sorted(predicted, key=lambda path: predicted[path].rtt_us) == expected
 
 
 @pytest.mark.slow

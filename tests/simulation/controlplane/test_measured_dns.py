@@ -18,6 +18,7 @@ from scipy.stats import binom
 
 from netsim.core.time_units import PS_PER_S
 from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand
+from tests.known_misses import known_miss
 from tests.simulation.controlplane.swarms import (
     find_arrival_times_s,
     record_commands,
@@ -147,14 +148,6 @@ SCALE_TO_ZERO_YAML = "operations: [{at: 1s, scale: {vip: 0}}]\n"
 
 
 @pytest.mark.slow
-@pytest.mark.xfail(
-    strict=True,
-    reason="With four concurrent stops on busy daemons, "
-    "the last removal took 0.25 and 0.29 s to reach all nodes; the "
-    "simulation "
-    "takes at "
-    "most 0.2 s.",
-)
 def test_lead_of_dns_removal_over_first_exit_matches_measurement() -> None:
     lead_s = []
     for commands in simulate_commands(SCALE_TO_ZERO_YAML, "8s", RUN_COUNT):
@@ -169,9 +162,14 @@ def test_lead_of_dns_removal_over_first_exit_matches_measurement() -> None:
         )
     trials = load_trials("zero")
     assert len(trials) == 2
-    assert_few_outliers(
-        [min(row["ended_s"]) - max(row["tasks_lost_s"].values()) for row in trials], lead_s
+    measured_s = [min(row["ended_s"]) - max(row["tasks_lost_s"].values()) for row in trials]
+    reason = (
+        "With four concurrent stops on busy daemons, the last removal took 0.25 and 0.29 s to "
+        "reach all nodes. The simulation takes at most 0.2 s."
     )
+    largest_error_s = np.abs(np.subtract.outer(lead_s, measured_s)).max()
+    with known_miss(reason, error=largest_error_s, at_most=0.23):
+        assert_few_outliers(measured_s, lead_s)
 
 
 @pytest.mark.slow

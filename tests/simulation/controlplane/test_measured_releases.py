@@ -19,6 +19,7 @@ from netsim.scenario.engine_versions import (
     load_engine_behaviors,
 )
 from netsim.simulation.dataplane.commands import CommandKind
+from tests.known_misses import known_miss
 from tests.simulation.controlplane.measurements import SWARM_DATA_DIR, assert_matches_measurements
 from tests.simulation.controlplane.release_comparison import (
     BACKGROUND_THREADS,
@@ -107,16 +108,13 @@ def test_short_link_failure_leaves_stale_node_only_on_released_engines() -> None
     [("blip8", "link_down: worker-2", 8), ("switch40", "switch_down: true", 40)],
 )
 def test_dns_recovery_after_outage_matches_measurement(
-    case: str, fault: str, outage_s: int, engine: str, request: pytest.FixtureRequest
+    case: str, fault: str, outage_s: int, engine: str
 ) -> None:
     """Compare the last node to recover and, after a link failure, the middle nodes too.
 
     After a switch failure, three trials of 29.7 took 6.5, 13 and 26 s, while 25 trials of its
     NetworkDB alone had a median of 31 s.
     """
-    if (case, engine) == ("switch40", "next"):
-        reason = "a known miss: the median is 0.80 s, and that of three trials 0.51 s"
-        request.applymarker(pytest.mark.xfail(reason=reason, strict=True))
     measured_s = measured_dns_recovery_s(case, engine)
     if not measured_s:
         pytest.skip("not measured")
@@ -125,9 +123,13 @@ def test_dns_recovery_after_outage_matches_measurement(
     simulated_s = simulate_dns_recovery_s(
         engine, fault, outage_s, 40 if len(measured_s) > 3 else 160
     )
-    assert_matches_measurements(
-        np.array([max(times) for times in measured_s]), list(simulated_s.max(axis=1)), polled_s=0.15
-    )
+    last_measured_s = np.array([max(times) for times in measured_s])
+    last_simulated_s = list(simulated_s.max(axis=1))
+    if (case, engine) == ("switch40", "next"):
+        error_s = np.median(last_simulated_s) - np.median(last_measured_s)
+        with known_miss("the median is 0.80 s instead of 0.51 s", error=error_s, at_most=0.3):
+            assert_matches_measurements(last_measured_s, last_simulated_s, polled_s=0.15)
+    assert_matches_measurements(last_measured_s, last_simulated_s, polled_s=0.15)
     # Use real swarms only, because NetworkDB under a virtual clock has no processing delay.
     if case == "blip8":
         middle_nodes_s = [

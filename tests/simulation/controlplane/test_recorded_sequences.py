@@ -55,6 +55,7 @@ def get_replay(group: str) -> Replay:
     return Replay((GROUPS | MORE_GROUPS)[group])
 
 
+@pytest.mark.sample(every=6)
 @pytest.mark.parametrize("row", [*ROWS, *MORE_ROWS], ids=lambda row: row["name"])
 def test_one_seed_reproduces_every_step_up_to_a_race(row: Json) -> None:
     steps = row["steps"][: (RACES | MISSES).get(row["name"])]

@@ -1,19 +1,19 @@
-"""The calculated count of spare nodes, against the simulations of `netsim plan`."""
+"""The check that the calculated count of spare nodes agrees with `netsim plan`."""
 
 from __future__ import annotations
 
 import math
 import random
-from pathlib import Path
+from collections.abc import Iterator
 from typing import NamedTuple
 
-import pytest
+import yaml
 
 import netsim
+from tools.consistency.case import Case
+from tools.consistency.registry import Figure, Observation, consistency_check
 
-pytestmark = pytest.mark.full
-
-SEEDS = range(10)
+IS_CONFIRMED = Figure("the calculated spare nodes are within one or 10% of a plan's", at_least=0.8)
 
 
 class Counts(NamedTuple):
@@ -73,21 +73,16 @@ def generate_scenario(seed: int) -> str:
     return "\n".join(lines)
 
 
-def count_nodes(seed: int, folder: Path) -> Counts:
-    scenario = folder / f"swarm-{seed}.yaml"
-    scenario.write_text(generate_scenario(seed))
+@consistency_check("spare-nodes")
+def check_spare_nodes(case: Case) -> Iterator[Observation]:
+    """Count the workers that a swarm needs, by calculation and by simulation."""
+    case.draw_scenario(lambda seed: yaml.safe_load(generate_scenario(seed)))
+    scenario = case.file
     sizing = netsim.run(scenario, effort="verdict").summary.sizing
     assert sizing is not None
     has_zones = sizing.tolerance == "zone"
     plan = netsim.plan(scenario, min_nodes="worker", n_plus=int(not has_zones), zone_down=has_zones)
     workers = sizing.groups["worker"]
     planned = min(workers.count, round(plan.summary.value or workers.count))
-    return Counts(workers.count, workers.needed, planned)
-
-
-@pytest.mark.xfail(reason="only 6 of 10 agree, so `run` proposes a count only after simulating it")
-@pytest.mark.timeout(1800)
-def test_plan_confirms_most_counts(tmp_path: Path) -> None:
-    counts = [count_nodes(seed, tmp_path) for seed in SEEDS]
-
-    assert sum(each.is_confirmed for each in counts) >= 8, counts
+    counts = Counts(workers.count, workers.needed, planned)
+    yield IS_CONFIRMED.observe(counts.is_confirmed, counts)
