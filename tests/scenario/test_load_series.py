@@ -88,3 +88,49 @@ def test_hash_of_a_scenario_changes_with_its_series(tmp_path: Path) -> None:
     (tmp_path / "day.csv").write_text("0,20\n")
 
     assert load(tmp_path / "scenario.yaml").sha256 != before
+
+
+@pytest.mark.parametrize(
+    ("name", "rate_per_s"),
+    [
+        ("GET /home", 600),
+        ("GET /h", 600),
+        ("/minutes/latest", 600),
+        ("shop.example/day", 600),
+        ("shop/help", 600),
+        ("upper_half", 600),
+        ("morph", 600),
+        ("sum(rate(http_requests_total[5m]))", 600),
+        ("GET /home (req/min)", 10),
+        ("requests_per_minute", 10),
+        ("RequestsPerMinute", 10),
+        ("Requests / min", 10),
+        ("RPM", 10),
+        ("req/5min", 2),
+        ("rph", 1 / 6),
+        ("requests/day", 1 / 144),
+        ("kreq/s", 600_000),
+        ("requests per hour (thousands)", 1000 / 6),
+    ],
+)
+def test_unit_of_a_header_consists_of_whole_words(name, rate_per_s, tmp_path: Path) -> None:
+    rate = load_rate("day.csv", f"time,{name}\n0,600\n", tmp_path)
+
+    assert rate.points == ((0, pytest.approx(rate_per_s)),)
+
+
+@pytest.mark.parametrize(
+    "name", ["req/fortnight", "requests per host", "Mreq/day", "MB/s", "hourly hits", "rps (rpm)"]
+)
+def test_unknown_unit_of_a_header_is_refused(name: str, tmp_path: Path) -> None:
+    with pytest.raises(ScenarioError) as caught:
+        load_rate("day.csv", f"time,{name}\n0,600\n", tmp_path)
+
+    assert "line 1" in caught.value.problems[0].message
+
+
+@pytest.mark.parametrize("missing", ["", "NaN", "null"])
+def test_line_without_a_first_sample_does_not_replace_the_header(missing, tmp_path: Path) -> None:
+    rate = load_rate("day.csv", f"time,requests_per_minute\n0,{missing}\n5,600\n", tmp_path)
+
+    assert rate.points == ((0, 10),)

@@ -12,6 +12,7 @@ from typing import NamedTuple, NoReturn
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError, parse_duration, parse_events_per_second
 from netsim.scenario.problems import join_quoted, shorten_text
+from netsim.scenario.rate_headers import parse_rate_unit_per_s
 
 #: Enough for a week at one line per second.
 MAX_CSV_LINES = 700_000
@@ -25,7 +26,9 @@ _OTHER_NAME_PATTERN = re.compile(r"err|fail|5xx|4xx|latency|duration|bytes|cpu",
 _TIME_NAME_PATTERN = re.compile(r"(time|hour|minute|day|date)s?", re.IGNORECASE)
 #: Names that give a bare number another unit than the second.
 _TIME_UNIT_NAME_PATTERN = re.compile(r"(.*[\W_])?(ms|min|minute|h|hour|day)s?\W*", re.IGNORECASE)
-_SECONDS_BY_RATE_NAME = {r"rpm|(per[\W_]?|/)min": 60, r"rph|(per[\W_]?|/)h": 3600}
+#: What exports write before a rate has its first sample.
+_MISSING_VALUES = ("", "-", "nan", "null", "none", "na", "n/a", "#n/a", "undefined")
+_EXPECTED_UNIT = 'a column name with a unit such as "req/s", "req/5min" or "requests_per_hour"'
 _EXPECTED_ROW = 'a time and a rate, such as "60,1200", "08:30,1200" or "2030-01-31 08:30,1200"'
 
 
@@ -54,10 +57,13 @@ def parse_load_csv(text: str, file: str, column: str | None = None) -> Iterator[
         refuse(index, header or rows[0])
     if expected := _check_time_unit(names, rows):
         refuse(expected, rows[0])
-    name = "".join(names[index : index + 1]).lower()
-    period_s = next((s for x, s in _SECONDS_BY_RATE_NAME.items() if re.search(x, name)), 1)
+    unit_per_s = parse_rate_unit_per_s(_get_cell(names, index))
+    start = next((n for n, row in enumerate(rows) if _has_value(row, index)), 0)
+    rows = rows[start:]
     # A fraction of three digits is a thousands separator, unless another line shows otherwise.
-    cells = ["".join(row.cells[index : index + 1]) for row in rows]
+    cells = [_get_cell(row.cells, index) for row in rows]
+    if unit_per_s is None and not all("/" in cell for cell in cells):
+        refuse(_EXPECTED_UNIT, header or rows[0])
     fractions = (re.search(r"[.,](?!\d{3}$)|(?<=^0)[.,]|(?<=\d{4})[.,]", cell) for cell in cells)
     decimal_signs = {each[0] for each in fractions if each}
     first_ps = previous_ps = None
@@ -66,7 +72,7 @@ def parse_load_csv(text: str, file: str, column: str | None = None) -> Iterator[
             refuse("a rate without a thousands separator, or with 1, 2 or 4 decimals", row)
         try:
             time_ps = _parse_time_ps(row.cells[0])
-            rate_per_s = _parse_rate_per_s(cell, period_s)
+            rate_per_s = _parse_rate_per_s(cell, unit_per_s or 1)
         except (ValueError, OverflowError):
             refuse(_EXPECTED_ROW, row)
         if previous_ps is not None and time_ps < previous_ps:
@@ -74,6 +80,14 @@ def parse_load_csv(text: str, file: str, column: str | None = None) -> Iterator[
         first_ps = time_ps if first_ps is None else first_ps
         previous_ps = time_ps
         yield time_ps - first_ps, rate_per_s
+
+
+def _get_cell(cells: Sequence[str], index: int) -> str:
+    return "".join(cells[index : index + 1])
+
+
+def _has_value(row: _Row, index: int) -> bool:
+    return _get_cell(row.cells, index).lower() not in _MISSING_VALUES
 
 
 def _read_rows(text: str, file: str) -> list[_Row]:
@@ -93,8 +107,19 @@ def _split_off_header(rows: list[_Row]) -> tuple[_Row | None, list[_Row]]:
     """Return the last row before the data, and the data. Any rows above are a title."""
     for index, row in enumerate(rows):
         if any(re.fullmatch(r"-?\d[\d.,]*( ?(req)?/\w)?", cell) for cell in row.cells[1:]):
-            return rows[index - 1] if index else None, rows[index:]
+            start = index
+            while start and _starts_with_time(rows[start - 1]):  # A line of data without a rate.
+                start -= 1
+            return rows[start - 1] if start else None, rows[start:]
     return None, rows[1:]
+
+
+def _starts_with_time(row: _Row) -> bool:
+    try:
+        _parse_time_ps(row.cells[0])
+    except (ValueError, OverflowError):
+        return False
+    return True
 
 
 def _choose_column(names: Sequence[str], rows: Sequence[_Row], wanted: str | None) -> int | str:
@@ -106,7 +131,7 @@ def _choose_column(names: Sequence[str], rows: Sequence[_Row], wanted: str | Non
     used = {index for row in rows for index, cell in enumerate(row.cells) if index and cell}
     if len(used) > len(list(filter(None, names[1:]))) and len(used) > 1:
         return "two columns, or a name for each; write 1200 without a thousands separator"
-    plausible = [x for x in used if not _OTHER_NAME_PATTERN.search("".join(names[x : x + 1]))]
+    plausible = [x for x in used if not _OTHER_NAME_PATTERN.search(_get_cell(names, x))]
     if len(used) > 1:
         plausible = [each for each in plausible if _RATE_NAME_PATTERN.search(names[each])]
     if len(plausible) == 1 or not used:
@@ -148,9 +173,9 @@ def _parse_time_ps(cell: str) -> int:
     return round(moment.replace(tzinfo=moment.tzinfo or UTC).timestamp() * 10**6) * 10**6
 
 
-def _parse_rate_per_s(cell: str, period_s: int) -> float:
+def _parse_rate_per_s(cell: str, unit_per_s: float) -> float:
     text = cell.replace(",", ".").replace("req/", "/")
-    rate_per_s = parse_events_per_second(text) if "/" in text else float(text) / period_s
+    rate_per_s = parse_events_per_second(text) if "/" in text else float(text) * unit_per_s
     if not 0 <= rate_per_s < 1e12:
         raise ValueError(cell)
     return rate_per_s
