@@ -13,8 +13,9 @@ from netsim.cli.errors import ExitCode, UsageError
 from netsim.cli.options import OUTPUT_HELP_HEADING, OutputFormat, declare_option
 from netsim.cli.output import convert_write_errors_to_usage_errors, print_result
 from netsim.cli.progress import CompileProgress, show_steps
+from netsim.core.file_patch import format_apply_command
 from netsim.core.output_files import write_files
-from netsim.core.portability import make_relative_path, quote_arguments
+from netsim.core.portability import make_relative_path
 
 if TYPE_CHECKING:
     from netsim.api.fix import Fix
@@ -114,7 +115,4 @@ def _save_changes(result: Fix, patch_file: Path | None, *, write: bool) -> str:
             return f"Changed {', '.join(map(make_relative_path, result.write()))}."
     if patch_file is None:
         return "Apply it with --write, or save it with --patch FILE."
-    command = ["git", "apply", os.fspath(patch_file)]
-    if result.patch_folder != ".":
-        command = ["git", "-C", result.patch_folder, "apply", os.path.abspath(patch_file)]
-    return f"Apply it with: {quote_arguments(*command)}"
+    return f"Apply it with: {format_apply_command(os.fspath(patch_file), result.patch_folder)}"

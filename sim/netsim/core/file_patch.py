@@ -7,19 +7,25 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from difflib import unified_diff
+from itertools import pairwise
 from pathlib import Path
 from textwrap import indent
 
 from netsim.core.binary_patch import format_binary_patch
 from netsim.core.errors import InputFileError
 from netsim.core.output_files import write_files
-from netsim.core.portability import make_relative_path
+from netsim.core.portability import make_relative_path, quote_arguments
 from netsim.core.secrets import mask_secrets
 from netsim.core.text import get_editing_encoding
 from netsim.core.yaml_edit import parse_spans
 
 BINARY_PATCH_HEADING = "# netsim wrote this change as a binary patch, to keep a secret out of it:\n"
-_VARIABLE_PATTERN = re.compile(r"\b[A-Z][A-Z\d_]+[=:]")
+_UTF16_PATCH_HEADING = "# netsim wrote this change as a binary patch, because of the encoding:\n"
+_VARIABLE_PATTERN = re.compile(r"""\b[A-Z][A-Z\d_]+["']?[=:]""")
+#: A variable, and its value unless that is a number.
+_ASSIGNMENT_PATTERN = re.compile(
+    r"""(\b[A-Z][A-Z\d_]+(?:=|["']?: +))(?!["']?\d{1,3}\b)("[^"]*"|'[^']*'|[^\s,"'\]}]+)"""
+)
 _LEADING_CONTEXT_PATTERN = (
     r"(?m)^@@ -(\d+)(?:,(\d+))? \+(\d+)(?:,(\d+))? @@\n( .*\n)(?=-|(?:\+.*\n)+ )"
 )
@@ -50,20 +56,59 @@ class FilePatch:
 
     def _format_file_diff(self, path: str) -> str:
         """Quote fewer unchanged lines if one may have a secret, or else none of the file."""
+        raw = Path(path).read_bytes() if os.path.isfile(path) else b""
+        encoding = get_editing_encoding(raw)
+        if encoding != "utf-8":
+            is_unchanged = decode_exactly(raw) == self.old[path]
+            old = raw if is_unchanged else self.old[path].encode(encoding)
+            binary = self._format_binary(path, old, self.new[path].encode(encoding))
+            return _UTF16_PATCH_HEADING + indent(self._format_file_excerpt(path), "# ") + binary
         for context in (3, 2, 1):
             diff = "".join(self._iter_lines(path, context))
             diff = re.sub(_LEADING_CONTEXT_PATTERN, _drop_private_context, diff)
-            if not any(_is_private(line) for line in diff.split("\n") if line.startswith(" ")):
-                break
-        # The lines that Git needs: those that change, and the one after each.
-        if all(mask_secrets(line) == line for line in diff.split("\n")[2:]):
-            return diff
+            # At the least, Git needs the lines that change, and the one after each.
+            if not any(self._may_leak(path, line) for line in diff.split("\n")[2:]):
+                return diff
+        comment = BINARY_PATCH_HEADING + indent(self._format_file_excerpt(path), "# ")
+        binary = self._format_binary(path, self.old[path].encode(), self.new[path].encode())
+        return comment + self._format_anchor(path) + binary
+
+    def _may_leak(self, path: str, line: str) -> bool:
+        return _is_private(line) if line.startswith(" ") else self._mask(path, line) != line
+
+    def _mask(self, path: str, line: str) -> str:
+        """Hide the likely secrets in a changed line, and the variables that stay as they are."""
+
+        def hide(assignment: re.Match[str]) -> str:
+            is_kept = assignment[0] in self.old[path] and assignment[0] in self.new[path]
+            return f"{assignment[1]}***" if is_kept else assignment[0]
+
+        return mask_secrets(_ASSIGNMENT_PATTERN.sub(hide, line))
+
+    def _format_binary(self, path: str, old: bytes, new: bytes) -> str:
         # Git silently skips a binary patch whose path does not start at the top of the repository.
         folder = Path(self.folder)
         top = next((x for x in (folder, *folder.parents) if (x / ".git").exists()), folder)
-        old, new = self.old[path].encode(), self.new[path].encode()
-        binary = format_binary_patch(Path(path).relative_to(top).as_posix(), old, new)
-        return BINARY_PATCH_HEADING + indent(self._format_file_excerpt(path), "# ") + binary
+        return format_binary_patch(Path(path).relative_to(top).as_posix(), old, new)
+
+    def _format_anchor(self, path: str) -> str:
+        """Return a text patch that replaces a harmless line by itself, to precede a binary one.
+
+        Git then fails in the wrong directory, where it would skip the binary patch. And a line with
+        CRLF makes it take the file as it is, whatever `core.autocrlf` says.
+        """
+        lines = re.findall(r"[^\n]*\n", self.old[path])
+        pairs = [
+            ("\r" not in line, len(line + following), number, line, following)
+            for number, (line, following) in enumerate(pairwise(lines), 1)
+            if not (_is_private(line) or _is_private(following))
+        ]
+        if not pairs:
+            return ""
+        *_, number, line, following = min(pairs)
+        name = make_relative_path(path, self.folder)
+        hunk = f"@@ -{number},2 +{number},2 @@\n-{line}+{line} {following}"
+        return f"--- a/{name}\n+++ b/{name}\n{hunk}"
 
     def format_excerpt(self) -> str:
         """Return the changed lines, for reports that others may read.
@@ -79,7 +124,7 @@ class FilePatch:
             if hunk := re.match(r"@@ \S+ \+(\d+)", line):
                 line = f"{line.rstrip()} {_find_parent_key(self.new[path], int(hunk[1]))}"
             elif not line.startswith(("--- a/", "+++ b/")):
-                line = mask_secrets(line)
+                line = self._mask(path, line)
             lines.append(line.rstrip() + "\n")
         return "".join(lines)
 
@@ -107,6 +152,13 @@ class FilePatch:
         old, new = (re.findall(r"[^\n]*\n|[^\n]+", each[path]) for each in (self.old, self.new))
         for line in unified_diff(old, new, f"a/{name}", f"b/{name}", n=context):
             yield line if line.endswith("\n") else f"{line}\n\\ No newline at end of file\n"
+
+
+def format_apply_command(patch_file: str, folder: str) -> str:
+    """Return the command that applies a patch from here. Its paths start at `folder`."""
+    if folder == os.curdir:
+        return quote_arguments("git", "apply", patch_file)
+    return quote_arguments("git", "-C", folder, "apply", os.path.abspath(patch_file))
 
 
 def _is_private(line: str) -> bool:

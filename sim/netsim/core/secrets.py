@@ -7,7 +7,8 @@ from collections.abc import Sequence
 
 #: The name of a variable, label or option whose value is likely a secret.
 SECRET_NAME_PATTERN = re.compile(
-    r"pass|pwd|secret|token|credential|auth|private|key|cert|dsn|salt", re.IGNORECASE
+    r"pass|pwd|(?<![a-z])pw(?![a-z])|secret|token|credential|auth|private|key|cert|dsn|salt",
+    re.IGNORECASE,
 )
 #: A long word with both letters and digits.
 TOKEN_PATTERN = re.compile(r"(?=\w*\d)(?=\w*[A-Za-z])[\w-]{16,}")

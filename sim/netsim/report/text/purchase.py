@@ -7,6 +7,7 @@ import shlex
 from collections.abc import Iterator
 
 from netsim.analysis.plan.result import PlanData, Purchase, PurchaseStep, is_about_failures
+from netsim.core.file_patch import format_apply_command
 from netsim.core.formatting import format_count, format_rps, join_with_conjunction
 from netsim.core.prices import HOURS_PER_MONTH, format_monthly_cost
 from netsim.core.stats.intervals import Estimate
@@ -220,6 +221,7 @@ class PurchaseText:
         failures = self.build_failure_table()
         notes = [*self.list_notes(), *self.list_assumptions()] if verbose else []
         word, sentence = self.verdict
+        apply = ""
         if report_path and self.purchase.patch:
             path = os.path.join(os.path.dirname(report_path), PATCH_FILE)
             manual = [
@@ -227,6 +229,8 @@ class PurchaseText:
             ]
             lack = f", but it lacks {join_with_conjunction(manual)}" if manual else ""
             sentence += f" The patch is {path}{lack}."
+            if self.purchase.patch_folder != os.curdir:
+                apply = format_apply_command(path, self.purchase.patch_folder)
         elif self.purchase.patch:
             sentence += " To save the patch and a page to forward, use -o DIR."
         command = self.purchase.command
@@ -235,6 +239,7 @@ class PurchaseText:
             format_section("PLAN", *steps),
             format_section("WORST FAILURE", failures.format()) if failures.rows else "",
             format_notes(notes or list(self.list_notes())),
+            format_section("TO APPLY", f"  {apply}") if apply else "",
             format_section("TO VERIFY", f"  {command}") if verbose and command else "",
             verdict=(word, sentence),
             report_path=report_path,
