@@ -23,6 +23,7 @@ from netsim.scenario.call_graph import (
     list_broker_queues,
     list_queue_consumers,
 )
+from netsim.scenario.profile_files import hash_profiles_by_group
 from netsim.scenario.schema.distributions import Distribution
 from netsim.scenario.schema.external import ExternalSpec
 from netsim.scenario.schema.load import WorkloadSpec
@@ -37,6 +38,7 @@ def describe_setup(model: Model, engine: str) -> Setup:
         engine: The name of the engine that simulated it.
     """
     scenario = model.scenario
+    profile_hashes = hash_profiles_by_group(scenario)
     return Setup(
         description=scenario.description,
         duration_s=scenario.duration / PS_PER_S,
@@ -48,6 +50,7 @@ def describe_setup(model: Model, engine: str) -> Setup:
                 role=group.role,
                 cores=group.cores,
                 profile=group.profile,
+                profile_sha256=profile_hashes.get(name),
                 nic_bps=group.nic.rate,
                 mtu=group.nic.mtu,
                 price_per_h=group.price.per_h if group.price else None,

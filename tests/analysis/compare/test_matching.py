@@ -7,7 +7,7 @@ import yaml
 
 from netsim.analysis.compare.alignment import align, find_renames, is_same_system
 from netsim.analysis.compare.matching import Renames
-from netsim.analysis.loading import loads
+from netsim.analysis.loading import load, loads
 
 SHOP = """netsim: 1
 nodes:
@@ -98,3 +98,18 @@ def test_only_workload_is_the_same_whatever_else_changes() -> None:
     renames = Renames.find({"load": {"users": {"rate": "9/s"}}}, {"load": {"crowd": {"users": 4}}})
 
     assert renames.changed == {"users": "crowd"}
+
+
+@pytest.mark.parametrize(("wake_ns", "is_same"), [(30_000, True), (600_000, False)])
+def test_host_profile_counts_by_its_contents(wake_ns, is_same, tmp_path) -> None:
+    sides = []
+    for name, value in (("before", 30_000), ("after", wake_ns)):
+        folder = tmp_path / name
+        folder.mkdir()
+        stage = {"fixed": value, "unit": "ns", "source": "perf", "confidence": "high"}
+        profile = {"name": "ours", "base": "stock", "stages": {"core.wake": stage}}
+        (folder / "ours.yaml").write_text(yaml.safe_dump(profile))
+        (folder / "shop.yaml").write_text(SHOP.replace("cores: 2", "profile: ours.yaml"))
+        sides.append(load(folder / "shop.yaml"))
+
+    assert is_same_system(*sides) == is_same

@@ -20,6 +20,7 @@ from netsim.core.stats.intervals import Estimate
 from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failure_matrix import FailureImpact, Screening
+from netsim.results.schema.setup import NodeGroupSetup
 from netsim.results.schema.summary import Capacity, Summary
 from netsim.results.schema.thresholds import ThresholdResult
 from tests.report.text.sample_results import complete_row
@@ -236,6 +237,48 @@ def test_lost_service_matters_more_for_pairing_than_the_node() -> None:
     new = screen("app-1", down=("store",))
 
     assert pair_rows(before, [new], Renames({"services": {"db": "store"}})) == [(before[1], new)]
+
+
+def test_leader_is_not_compared_with_a_follower_that_could_have_led() -> None:
+    def lead(node: str, lost: str) -> FailureImpact:
+        return screen("leader", down=(lost,), has_leader=True, equivalent=(node,))
+
+    before = [lead("node-1", "db"), screen("node-2", down=("web",)), screen("app-1", down=("api",))]
+    after = [lead("node-1", "db"), lead("node-2", "web"), lead("node-3", "api")]
+
+    # api has moved from a worker to a manager, which is a change of the swarm.
+    assert pair_rows(before, after, Renames({})) == [(before[0], after[0]), (before[2], after[2])]
+
+
+def with_profile(result: ResultData, build: str, sha256: str | None) -> ResultData:
+    update = {"profile": "ours.yaml", "profile_sha256": sha256}
+    group = NodeGroupSetup(
+        group="app", count=1, role="manager", cores=2, nic_bps=1, mtu=1, **update
+    )
+    setup = result.setup.model_copy(update={"nodes": [group]})
+    manifest = result.manifest.model_copy(update={"build": build})
+    return result.model_copy(update={"setup": setup, "manifest": manifest})
+
+
+@pytest.mark.parametrize(
+    ("old_sha256", "thresholds", "regression", "is_undecided"),
+    [
+        ("aa", None, False, False),
+        ("aa", ["p99 < 2s"], False, False),
+        ("bb", None, True, False),
+        (None, None, False, True),
+    ],
+)
+def test_other_build_excuses_a_change_only_if_the_profile_is_the_same(
+    old_sha256, thresholds, regression, is_undecided
+) -> None:
+    before = with_profile(with_rows(make_row()), "old", old_sha256)
+    after = with_profile(with_rows(make_row(failed=(900, 910, 890))), "new", "aa")
+    after = after.model_copy(update={"inputs": after.inputs | {"thresholds": thresholds}})
+
+    comparison = compare_results(before, after)
+
+    assert (comparison.regression, bool(comparison.undecided)) == (regression, is_undecided)
 
 
 def test_row_of_a_new_event_is_noted() -> None:

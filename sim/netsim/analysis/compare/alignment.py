@@ -10,6 +10,7 @@ from pydantic import BaseModel
 
 from netsim.analysis.compare.matching import NAMED_SECTIONS, Renames
 from netsim.scenario.problems import PathTuple
+from netsim.scenario.profile_files import hash_profiles_by_group
 from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.unknowns import list_unknowns
@@ -80,7 +81,12 @@ def _list_problems(scenario: Scenario, renames: Renames) -> set[tuple[object, ..
 
 def _list_sections(scenario: Scenario) -> list[Any]:
     sections = [value for key, value in scenario if key not in _UNSIMULATED_FIELDS]
-    return [*sections, scenario.workloads, list_unknowns(scenario)]
+    return [
+        *sections,
+        scenario.workloads,
+        list_unknowns(scenario),
+        hash_profiles_by_group(scenario),
+    ]
 
 
 def are_equivalent(old: Any, new: Any, renames: Renames) -> bool:

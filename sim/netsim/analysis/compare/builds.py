@@ -1,14 +1,16 @@
 """Keeps an upgrade of netsim from counting as a regression of the swarm.
 
 A finding that the older build did not know is no regression. With equal inputs, nothing is.
+Thresholds do not affect a run, so they explain only what is judged by them.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
-from netsim.analysis.compare.result import ComparisonData, InputChange
+from netsim.analysis.compare.result import ComparisonData, InputChange, MetricChange
 from netsim.core.messages import message
+from netsim.network.linux.host_profile import BUILT_IN_PROFILES
 from netsim.results.result import ResultData
 from netsim.scenario.findings import Finding
 
@@ -24,21 +26,37 @@ def discount_upgrade(comparison: ComparisonData) -> ComparisonData:
     inputs = [each for each in comparison.inputs if each.path != BUILD_INPUT]
     new = [each for each in comparison.new_findings if _would_report(a, b, each, inputs)]
     skipped = [each.code for each in comparison.new_findings if each not in new]
-    note = message("analysis.builds_differ", is_same_input=not inputs, codes=skipped)
+    unrecorded = _list_unrecorded_profiles(a) + _list_unrecorded_profiles(b)
+    is_same_input = not (inputs or unrecorded)
+    note = message("analysis.builds_differ", is_same_input=is_same_input, codes=skipped)
     update: dict[str, object] = {"new_findings": tuple(new), "notes": (note, *comparison.notes)}
+    if any(each.path.partition("[")[0] != "thresholds" for each in inputs):
+        return comparison.model_copy(update=update)
     if not inputs:
         update["new_failures"] = ()
-        update["differences"] = tuple(
-            each.model_copy(
-                update={"verdict": "changed", "is_undecided": False, "deserves_runs": False}
-            )
-            if each.verdict in ("worse", "better")
-            or each.is_possible_regression
-            or each.is_undecided
-            else each
-            for each in comparison.differences
-        )
-    return comparison.model_copy(update=update)
+    update["differences"] = tuple(
+        each if inputs and each.section == "max_load" else _discount(each)
+        for each in comparison.differences
+    )
+    discounted = comparison.model_copy(update=update)
+    if unrecorded and comparison.regression and not discounted.regression:
+        doubt = message("analysis.profile_unrecorded", profile=unrecorded[0])
+        return discounted.model_copy(update={"undecided": (*discounted.undecided, doubt)})
+    return discounted
+
+
+def _discount(change: MetricChange) -> MetricChange:
+    counts = change.verdict in ("worse", "better") or change.is_possible_regression
+    if not (counts or change.is_undecided):
+        return change
+    update = {"verdict": "changed", "is_undecided": False, "deserves_runs": False}
+    return change.model_copy(update=update)
+
+
+def _list_unrecorded_profiles(result: ResultData) -> list[str]:
+    """Return the host profile files of which a result has only the name."""
+    unhashed = (each.profile for each in result.setup.nodes if not each.profile_sha256)
+    return [name for name in unhashed if name not in BUILT_IN_PROFILES]
 
 
 def _would_report(

@@ -17,7 +17,7 @@ from netsim.scenario.problems import PathTuple, format_key_path
 
 #: Keys that do not affect a simulation. What a stack file sets is among the other keys.
 _IGNORED_SCENARIO_KEYS = ("name", "description", "assumed", "stack")
-#: A file that a setting names. A result does not record its content.
+#: A file that a setting names. A result may not record its content.
 _FILE_NAME_PATTERN = re.compile(r"\.(ya?ml|csv|tsv|jsonl?|log|txt|gz)\b")
 #: The sections that are listed first.
 _SORT_RANK_BY_SCENARIO_SECTION = {"load": 0, "services": 1, "nodes": 2}
@@ -29,10 +29,25 @@ def list_input_changes(a: ResultData, b: ResultData, renames: Renames) -> tuple[
     changes = sorted(
         _diff_values(before, after, (), renames), key=lambda x: _get_section_sort_key(x[0][0])
     )
+    changes[:0] = _iter_changed_profile_files(a, b, renames)
     return tuple(
         InputChange(path=format_key_path(path), a=_to_yaml_line(old), b=_to_yaml_line(new))
         for path, old, new in changes
     )
+
+
+def _iter_changed_profile_files(
+    a: ResultData, b: ResultData, renames: Renames
+) -> Iterator[tuple[PathTuple, str, str]]:
+    """Yield the host profiles that have the same name, but other contents."""
+    before = {renames.get("nodes", each.group): each for each in a.setup.nodes}
+    for new in b.setup.nodes:
+        old = before.get(new.group)
+        if not (old and old.profile == new.profile and old.profile_sha256 and new.profile_sha256):
+            continue
+        if old.profile_sha256 != new.profile_sha256:
+            was = f"{old.profile} {old.profile_sha256[:8]}"
+            yield ("nodes", new.group, "profile"), was, f"{new.profile} {new.profile_sha256[:8]}"
 
 
 def is_only_renamed_or_reordered(a: ResultData, b: ResultData, renames: Renames) -> bool:

@@ -125,9 +125,25 @@ def pair_rows(
     pairs = []
     for row in after:
         candidates = [old for old in before if _is_same_kind(old, row, renames)]
-        if candidates:
-            pairs.append((max(candidates, key=partial(_rate_match, row, renames)), row))
+        old = max(candidates, key=partial(_rate_match, row, renames), default=None)
+        if old and not _lacks_leader_row(old, row, before):
+            pairs.append((old, row))
     return pairs
+
+
+def _lacks_leader_row(
+    old: FailureImpact, new: FailureImpact, before: Sequence[FailureImpact]
+) -> bool:
+    """Return whether the old nodes could have led as the new ones do, but have no row for that.
+
+    An election makes any crash worse. Earlier releases tried it only for the worst manager.
+    """
+    if old.has_leader or not new.has_leader:
+        return False
+    leading = [row for row in before if row.has_leader and row.kind == old.kind]
+    if old.kind == "zone":
+        return bool(leading)
+    return any(_get_group(row) == _get_group(old) for row in leading)
 
 
 def _is_same_kind(old: FailureImpact, new: FailureImpact, renames: Renames) -> bool:

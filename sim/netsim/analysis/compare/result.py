@@ -43,6 +43,7 @@ class MetricChange(AnalysisModel):
         metric: The path of the metric, such as `users.latency.p99`.
         unit: A unit of `netsim.core.formatting.format_quantity`.
         target: For the crash of a node or a zone, its row in the second failure matrix.
+        leader: If that is `leader`, the node that leads.
         a: The mean in the first result. None if it is unknown, or depends on assumed inputs.
         b: The mean in the second result.
         difference: `b - a` with its 95% confidence interval.
@@ -64,6 +65,7 @@ class MetricChange(AnalysisModel):
     metric: str
     unit: str = ""
     target: str | None = None
+    leader: str | None = None
     a: RoundedFloat | None
     b: RoundedFloat | None
     difference: Estimate

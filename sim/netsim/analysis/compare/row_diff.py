@@ -22,7 +22,7 @@ from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL
 from netsim.core.messages import Message, message
 from netsim.core.stats.compare import compute_p_value
 from netsim.results.schema.base import SampledEstimate
-from netsim.results.schema.failure_matrix import MIN_COMPARED_OUTAGE_S, FailureImpact
+from netsim.results.schema.failure_matrix import LEADER_TARGET, MIN_COMPARED_OUTAGE_S, FailureImpact
 from netsim.results.schema.other_work import COMPARED_FIGURES
 from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.summary import Summary
@@ -160,6 +160,7 @@ def _build_change(
         verdict=verdict,
         section="events",
         target=None if has_target or row.kind in ("drain", "cold_start") else row.target,
+        leader=next(iter(row.equivalent), None) if row.target == LEADER_TARGET else None,
         runs=count_runs(pair),
         is_undecided=verdict == "unclear" and factor > LARGE_OUTAGE_FACTOR,
         deserves_runs=verdict == "unclear" and factor > NOTABLE_OUTAGE_FACTOR,

@@ -67,6 +67,9 @@ undecided_point: "Some points are inconclusive: {{ reason }}."
 builds_differ: >-
   The results come from different builds of netsim{{ ", and their inputs are equal, so no change counts" if is_same_input }}.
   {% if codes %}The earlier build may not have been able to find {{ codes | listed }}. {% endif %}Save a new baseline.
+profile_unrecorded: >-
+  The figures are worse, but the older result does not show whether {{ profile }} or only netsim has
+  changed. Save a new baseline.
 seeds_differ: >-
   The seeds differ ({{ seed_a }} and {{ seed_b }}), so the runs cannot be paired and small changes
   may go undetected.

@@ -199,6 +199,8 @@ def _name_event(change: MetricChange, case: str) -> str:
         return f"in an {kind} of {target}" if target else f"in a {kind.replace('_', ' ')}"
     if change.runs is None:
         return f"of {change.target} if its node fails"
+    if change.leader:
+        return f"if {change.leader} fails as the leader"
     return f"if {'the ' if change.target == LEADER_TARGET else ''}{change.target} fails"
 
 

@@ -24,6 +24,8 @@ class NodeGroupSetup(ResultModel):
     """The number of CPUs of each node."""
     profile: str
     """The host profile, which gives the CPU cost of each stage of the network stack."""
+    profile_sha256: str | None = None
+    """The hash of that profile, if it is a file."""
     nic_bps: int
     """The line rate of each node's NIC."""
     mtu: int
