@@ -89,35 +89,49 @@ def load_as_written(
     files = [split_stack_name(each)[1] for each in arguments]
     if len(files) != 1 or files != arguments:
         _require_stack_files(files)
-    file = name = files[0]
+    file = files[0]
     text = read_scenario_or_stack_file(file)
-    nodes = Overrides.coerce(overrides).nodes
-    guessed = []
-    if (kind := detect_file_kind(text)) != "scenario":
-        if files[1:] or kind == "stack":
-            # Imported here because plain scenarios should not pay for importing it.
-            from netsim.importers.stack.importer import get_stack_folder, import_stack
-
-            imported = import_stack(*arguments, nodes=nodes)
-            text = imported.to_plain_yaml(get_stack_folder(arguments))
-            guessed = imported.draft.findings
-            name = f"scenario generated from {file}"
-        else:
+    kind = detect_file_kind(text)
+    if kind != "scenario" and (files[1:] or kind == "stack"):
+        scenario = _load_stack_files(arguments, files, Overrides.coerce(overrides))
+    else:
+        if kind != "scenario":
             reject_non_scenario_file(text, file)
-    elif nodes is not None:
-        problem = f"{file} is a scenario, which lists its own nodes"
-        help = "use --set nodes.GROUP.count=N and --set nodes.GROUP.cores=N"
-        raise ScenarioError([Problem("--nodes", 0, 0, "BAD_VALUE", "", problem, help)])
+        elif Overrides.coerce(overrides).nodes is not None:
+            problem = f"{file} is a scenario, which lists its own nodes"
+            help = "use --set nodes.GROUP.count=N and --set nodes.GROUP.cores=N"
+            raise ScenarioError([Problem("--nodes", 0, 0, "BAD_VALUE", "", problem, help)])
+        scenario = loads(text, file, overrides, source=file, given_files=files)
+    scenario._input_files = tuple(arguments)
+    return scenario
+
+
+def _load_stack_files(arguments: list[str], files: list[str], overrides: Overrides) -> Scenario:
+    """Import stack files, and load their scenario. `files` are the `arguments` without names."""
+    # Imported here because plain scenarios should not pay for importing them.
+    from netsim.analysis.guessed_calls import remove_invalid_calls
+    from netsim.importers.stack.importer import import_stack
+
+    imported = import_stack(*arguments, nodes=overrides.nodes)
+    name = f"scenario generated from {files[0]}"
+
+    def load_import() -> Scenario:
+        text = imported.to_plain_yaml(imported.stack.folder)
+        return loads(text, name, overrides, source=files[0], given_files=files)
+
     try:
-        scenario = loads(text, name, overrides, source=file, given_files=files)
+        try:
+            scenario = load_import()
+        except ScenarioError:
+            if not remove_invalid_calls(imported, loads):
+                raise
+            scenario = load_import()
     except ScenarioError as error:
-        is_changed = Overrides.coerce(overrides) != Overrides()
-        are_derived = (_is_derived(x, files, name, is_changed=is_changed) for x in error.problems)
-        if name != file and all(are_derived):
+        is_changed = overrides != Overrides()
+        if all(_is_derived(x, files, name, is_changed=is_changed) for x in error.problems):
             raise DerivedScenarioError(str(error)) from error
         raise
-    scenario._findings += tuple(guessed)
-    scenario._input_files = tuple(arguments)
+    scenario._findings += tuple(imported.draft.findings)
     return scenario
 
 

@@ -90,6 +90,8 @@ def import_scenario(
         netsim import --live --host ssh://manager-1 --requests access.log -o swarm.yaml
         netsim import docker-stack.yml --traces traces.jsonl -o scenario.yaml
     """
+    from netsim.analysis.guessed_calls import remove_invalid_calls
+    from netsim.analysis.loading import loads
     from netsim.importers.live.importer import import_swarm
     from netsim.importers.live.inspect_files import import_inspect_files, is_inspect_file
     from netsim.importers.live.load import apply_traffic
@@ -143,6 +145,8 @@ def import_scenario(
             imported = import_files(
                 *files, nodes=given.nodes, load=peak_rps, env_files=env_files or ()
             )
+            if not inspected:
+                remove_invalid_calls(imported, loads)
             if traffic is not None:
                 from netsim.analysis.import_runs import fit_imported_scenario
 

@@ -8,9 +8,12 @@ from pathlib import Path
 import pytest
 
 from netsim.analysis.loading import load
+from netsim.network.build import build_model
+from netsim.scenario.overrides import Overrides
 from netsim.scenario.programs import identify_endpoint, identify_program, load_program_files
 from tools.consistency.case import Case
 from tools.consistency.stacks import check_stack_check
+from tools.stacks.awkward import generate_awkward_stack
 from tools.stacks.generator import assemble_stack, choose_proxy_and_server, generate_stack
 from tools.stacks.harness import run_command
 from tools.stacks.presets import (
@@ -112,6 +115,22 @@ def test_generated_stack_runs(tmp_path: Path) -> None:
     outcome = run_command("run", file, "--effort", "verdict", "--jobs", "1")
 
     assert outcome.is_answer, outcome.stdout + outcome.stderr
+
+
+@pytest.mark.slow
+@pytest.mark.sample(every=30)
+@pytest.mark.parametrize("seed", range(300))
+def test_stack_with_awkward_names_loads_and_imports(seed: int, tmp_path: Path) -> None:
+    text, nodes = generate_awkward_stack(seed)
+    file = tmp_path / "stack.yml"
+    file.write_text(text)
+    options = [word for each in (nodes or "").split() for word in ("--nodes", each)]
+
+    outcome = run_command("import", file, *options, "-o", str(tmp_path / "imported.yaml"))
+
+    assert outcome.is_answer, outcome.stdout + outcome.stderr
+    direct = build_model(load(file, Overrides(nodes=nodes)), audit=True)
+    assert list(load(tmp_path / "imported.yaml").services) == list(direct.scenario.services)
 
 
 def test_internal_error_is_a_miss(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:

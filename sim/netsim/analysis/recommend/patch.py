@@ -17,7 +17,7 @@ from netsim.analysis.loading import loads
 from netsim.analysis.recommend.change import ScenarioChange
 from netsim.core.file_patch import FilePatch, decode_exactly
 from netsim.core.yaml_edit import YamlEditError, parse_spans, set_value
-from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER
+from netsim.scenario.findings import FINDING_DROPPED_INPUT, FINDING_REFUSED_BY_DOCKER
 from netsim.scenario.key_paths import parse_key_path
 from netsim.scenario.named_files import split_stack_name
 from netsim.scenario.overrides import Overrides
@@ -195,9 +195,14 @@ class Patcher:
             return parse_spans(self._import_stack())
 
     def _import_stack(self) -> str:
-        from netsim.importers.stack.importer import generate_scenario_yaml
+        from netsim.importers.stack.importer import import_stack
 
-        return generate_scenario_yaml(self._original.input_files, self._overrides.nodes)
+        imported = import_stack(*self._original.input_files, nodes=self._overrides.nodes)
+        if any(each.code == FINDING_DROPPED_INPUT for each in self._original.findings):
+            from netsim.analysis.guessed_calls import remove_invalid_calls
+
+            remove_invalid_calls(imported, loads)
+        return imported.to_plain_yaml(imported.stack.folder)
 
 
 def describe_edits(scenario: Scenario, change: ScenarioChange) -> dict[str, Any]:

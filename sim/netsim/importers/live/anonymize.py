@@ -11,7 +11,7 @@ from netsim.core.formatting import format_count
 from netsim.importers.live.api_models import RecordedNode, RecordedSwarm
 from netsim.importers.live.as_stack import strip_stack_prefixes
 from netsim.importers.logs.traffic import Traffic
-from netsim.importers.stack.translate import NODE_LOCAL_NETWORKS
+from netsim.importers.stack.loader import NODE_LOCAL_NETWORKS
 from netsim.scenario.ignore_rules import NETSIM_EXTENSION_KEY
 from netsim.scenario.programs import find_well_known_image_name
 

@@ -11,7 +11,6 @@ from netsim.importers.stack.listeners import Listener, list_listeners
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.proxies import list_proxies
 from netsim.importers.stack.service import StackService
-from netsim.importers.stack.translate import is_node_local_network
 from netsim.scenario.findings import Finding, make_finding
 
 
@@ -19,7 +18,7 @@ def find_closed_ports(stack: Stack) -> Iterator[Finding]:
     """Yield an error for each service that listens only on loopback, or only on other ports."""
     for name, service in stack.services.items():
         # A program on the node can reach the loopback address of the host network.
-        is_on_host = any(is_node_local_network(stack, each) for each in service.networks)
+        is_on_host = any(stack.is_node_local(each) for each in service.networks)
         if is_on_host or not service.has_tasks or is_one_shot(service):
             continue
         listeners = list_listeners(stack, service)

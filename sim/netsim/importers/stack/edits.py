@@ -25,11 +25,11 @@ from netsim.core.yaml_edit import KeyPath, Span, YamlEditError, parse_spans, set
 from netsim.importers.stack.compose_schema import parse_compose_version
 from netsim.importers.stack.health_probes import find_health_probe
 from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.names import name_network
 from netsim.importers.stack.overlay_options import MTU_OPTION, to_mtu_option_bytes
 from netsim.importers.stack.programs import identify_service, read_service_options
 from netsim.importers.stack.service import StackService
 from netsim.importers.stack.several_stacks import get_network_name
-from netsim.importers.stack.translate import sanitize_network_name
 from netsim.scenario.schema.placement import parse_constraint
 from netsim.scenario.schema.sysctls import format_sysctl
 
@@ -225,7 +225,7 @@ class StackEditor:
                 full_name = (
                     get_network_name(stack_name, stack, own_name) if stack_name else own_name
                 )
-                if name == sanitize_network_name(full_name):
+                if name == name_network(self.stack, full_name):
                     yield stack, own_name
 
     def _attach(self, stack: Stack, root: KeyPath, name: str) -> None:

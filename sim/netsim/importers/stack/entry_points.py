@@ -34,7 +34,6 @@ from netsim.importers.stack.programs import (
 from netsim.importers.stack.proxies import list_proxies
 from netsim.importers.stack.request_path import find_auxiliary_services, is_discovering_proxy
 from netsim.importers.stack.service import StackPort, StackService
-from netsim.importers.stack.translate import is_node_local_network
 from netsim.scenario.call_graph import find_reachable
 from netsim.scenario.findings import FINDING_REQUEST_PATH, Finding, make_finding
 from netsim.scenario.programs import DATA_STORE_ROLES
@@ -201,7 +200,7 @@ def _find_entry_points(
         for name, each in stack.services.items()
         if name in running
         # Without a published port or an overlay network, no simulated client can reach it.
-        if each.ports or not all(is_node_local_network(stack, n) for n in each.networks)
+        if each.ports or _has_overlay(stack, each)
         if find_router(each) or not list_unreachable_ports(stack, each)
     ]
     public = [each for each in services if _can_serve_users(stack, each)]
@@ -212,6 +211,10 @@ def _find_entry_points(
         or _find_public_data_store(stack, services, graph)
         or _find_declared_entry_points(stack, workers, calls)
     )
+
+
+def _has_overlay(stack: Stack, service: StackService) -> bool:
+    return not all(map(stack.is_node_local, service.networks))
 
 
 def _is_known_to_browsers(stack: Stack, service: StackService) -> bool:
@@ -294,7 +297,9 @@ def _describe_port(service: StackService, port: StackPort) -> StackEntryPoint:
 def _find_outer_route(stack: Stack, service: StackService) -> StackEntryPoint | None:
     """Return an entry point if a service has routing labels that no proxy in its stack reads."""
     router = find_router(service)
-    if router is None or any(
+    if router is None or not _has_overlay(stack, service):
+        return None
+    if any(
         is_discovering_proxy(each) and stack.list_shared_networks(name, service.name)
         for name, each in stack.services.items()
     ):
@@ -315,6 +320,7 @@ def _guess_services_behind_proxy(
         or infer_service_role(each) == "proxy"
         or not (each.ports or is_singleton(each))
         if not each.ports or any(port.protocol == "tcp" for port in each.ports)
+        if _has_overlay(stack, each)
     ]
     attached = [
         each for each in candidates if any(stack.is_external("networks", n) for n in each.networks)

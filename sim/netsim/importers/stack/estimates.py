@@ -6,7 +6,6 @@ it to see whether it matters.
 
 from __future__ import annotations
 
-import itertools
 import math
 from collections.abc import Sequence
 from dataclasses import replace
@@ -27,7 +26,14 @@ from netsim.importers.stack.entry_points import (
 )
 from netsim.importers.stack.external import find_external_addresses
 from netsim.importers.stack.given_nodes import build_given_nodes, spread_over_zones
+from netsim.importers.stack.host_names import list_dns_names
 from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.names import (
+    choose_free_name,
+    name_alias,
+    name_network,
+    rename_clashing_node_groups,
+)
 from netsim.importers.stack.nodes import (
     estimate_cluster_nodes,
     list_unschedulable_services,
@@ -42,9 +48,7 @@ from netsim.importers.stack.proxy_calls import plan_upstreams
 from netsim.importers.stack.service import NODE_ID_HOSTNAME_PREFIX, StackService, parse_constraints
 from netsim.importers.stack.translate import (
     StackTranslator,
-    is_node_local_network,
     read_open_file_limit,
-    sanitize_network_name,
 )
 from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME
 from netsim.scenario.cluster_options import ClusterOptions
@@ -81,6 +85,7 @@ def build_scenario_draft(
     """
     draft = _draft_nodes(stack, cluster)
     draft.replica_sets = translator.translate_replica_sets()
+    rename_clashing_node_groups(draft, stack, translator.names.values())
     unschedulable = list_unschedulable_services(stack)
     _assume_external_subnets(draft, stack)
     tree = build_call_tree(stack, graph, unschedulable)
@@ -123,13 +128,13 @@ def _assume_external_subnets(draft: ScenarioDraft, stack: Stack) -> None:
     """Give a subnet to each external network that cannot work with Docker's default one."""
     nodes = sum(each["count"] for each in draft.nodes.values())
     for index, name in enumerate(stack.resources_by_section["networks"]):
-        if not stack.is_external("networks", name) or is_node_local_network(stack, name):
+        if not stack.is_external("networks", name) or stack.is_node_local(name):
             continue
         services = [each for each in stack.services.values() if name in each.networks]
         tasks = sum(nodes if "global" in each.mode else each.task_count for each in services)
         if tasks + len(services) + min(nodes, tasks) >= DEFAULT_SUBNET_ADDRESSES:
             subnet = f"10.{128 + index % 128}.0.0/16"
-            network = sanitize_network_name(name)
+            network = name_network(stack, name)
             draft.networks[network] = {"subnet": subnet}
             reason = "the network is external, and its tasks do not fit into the default /24"
             draft.record_assumption(("networks", network, "subnet"), subnet, reason)
@@ -178,6 +183,7 @@ def _add_services(
                 replace(
                     call,
                     to=names[call.to],
+                    shared_name=call.shared_name and name_alias(call.shared_name),
                     hosts=tuple(names[host] for host in call.hosts),
                     count=_get_call_cost(stack, call).get("count", 1),
                 )
@@ -208,8 +214,13 @@ def _add_external_services(draft: ScenarioDraft, stack: Stack, translator: Stack
         for kind, host, key, node in find_external_addresses(stack, service):
             facts = get_external_kinds()[kind]
             if (kind, host) not in names:
-                options = (f"external-{kind}-{n}".removesuffix("-1") for n in itertools.count(1))
-                name = next(x for x in options if x not in (*draft.services, *draft.external))
+                taken = {
+                    *draft.services,
+                    *draft.external,
+                    *draft.replica_sets,
+                    *list_dns_names(stack),
+                }
+                name = choose_free_name(f"external-{kind}", taken)
                 names[kind, host] = name
                 draft.external[name] = {each: facts[each] for each in ("rtt", "response_time")}
                 reason = f"{key} of {service.name} points outside the swarm; rtt is assumed too"
@@ -241,7 +252,7 @@ def _add_job_queues(
         if brokers and "queue.ack" in identify_service(service).facts:
             # Redis is often only the result backend or a cache.
             call = max(brokers, key=lambda c: ("broker" in c.evidence.lower(), c.kind == "queue"))
-            queue = f"{translator.names[name][:58]}-jobs"
+            queue = choose_free_name(f"{translator.names[name][:54]}-jobs", draft.queues)
             draft.queues[queue] = {"at": translator.names[call.to]}
             draft.services[translator.names[name]]["consume"] = queue
             draft.header_comment_sentences.append(
@@ -382,19 +393,17 @@ def _add_workloads(
         each for each in tree.entry_points if each.port and _keeps_its_port(stack, translator, each)
     ]
     rate = (load or default_rps) / (len(entry_points) + len(outer) or 1)
+    targets = [(translator.names[each.service], each, 1) for each in entry_points]
     if outer:
         used = {port.published for each in stack.services.values() for port in each.ports}
         first = outer[0]
         free = next(n for n in range(80, 65536) if n not in used)
         _add_external_proxy_service(draft, stack, translator, outer, free)
         evidence = f"{first.service}: {first.evidence}"
-        entry_points.insert(
-            0, StackEntryPoint(EXTERNAL_PROXY_SERVICE_NAME, free, first.line, evidence)
-        )
-    for entry_point in entry_points:
-        target = translator.names.get(entry_point.service, entry_point.service)
-        name = "users" if len(entry_points) == 1 else f"users-of-{target}"
-        services = 1 if entry_point.service in stack.services else len(outer)
+        proxy = StackEntryPoint(EXTERNAL_PROXY_SERVICE_NAME, free, first.line, evidence)
+        targets.insert(0, (proxy.service, proxy, len(outer)))
+    for target, entry_point, services in targets:
+        name = "users" if len(targets) == 1 else choose_free_name(f"users-of-{target}", draft.load)
         draft.load[name] = build_workload(f"{target}:{entry_point.port}", rate * services)
         if not load:
             reason = f"the load is not in the stack file; {entry_point.evidence}"
@@ -449,10 +458,10 @@ def _add_external_proxy_service(
     backends = [each.service for each in entry_points]
     networks: list[str] = []
     for backend in backends:
-        own = list(stack.services[backend].networks)
-        if set(networks).isdisjoint(map(sanitize_network_name, own)):
+        own = [each for each in stack.services[backend].networks if not stack.is_node_local(each)]
+        if set(networks).isdisjoint(name_network(stack, each) for each in own):
             shared = next((each for each in own if stack.is_external("networks", each)), own[0])
-            networks.append(sanitize_network_name(shared))
+            networks.append(name_network(stack, shared))
     settings = draft.services[name] = {
         "mode": "global",  # With fewer tasks, its own outage would pass for the stack's.
         "networks": networks,

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from netsim.core.grouping import group_by_key
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.normalize import get_list_items
+from netsim.scenario.schema.work import LOCALHOST
 from netsim.scenario.yaml_tree import YamlEntry
 
 
@@ -21,6 +22,14 @@ def map_aliases_to_services(stack: Stack) -> dict[str, str]:
             if one and "{{" not in one:
                 owners.setdefault(one.lower(), name)
     return owners | {name.lower(): name for name in stack.services}
+
+
+def list_dns_names(stack: Stack) -> set[str]:
+    """Return the names and network aliases of all services."""
+    attachments = (
+        each for service in stack.services.values() for each in service.networks.values()
+    )
+    return {*stack.services, *(alias for each in attachments for alias in _list_aliases(each))}
 
 
 def _list_aliases(network: YamlEntry) -> list[str]:
@@ -61,6 +70,8 @@ class HostResolver:
         The one that the author most likely meant is first: a service of the same stack.
         """
         plain = host.lower().rstrip(".").removeprefix("tasks.")
+        if plain == LOCALHOST:  # /etc/hosts comes before Docker's DNS.
+            return []
         stack = self.stack
         networks = stack.services[source].networks
         if found := [n for network in networks for n in self.owners.get((network, plain), ())]:

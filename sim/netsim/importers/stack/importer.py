@@ -26,7 +26,6 @@ from netsim.scenario.assumptions import Assumption
 from netsim.scenario.cluster_options import ClusterOptionError, ClusterOptions
 from netsim.scenario.file_scope import FileScope
 from netsim.scenario.findings import Finding
-from netsim.scenario.named_files import split_stack_name
 from netsim.scenario.problems import Problem, ScenarioError, format_key_path
 from netsim.scenario.schema.client import ClientSpec
 
@@ -228,13 +227,3 @@ def import_parsed_stack(
     return ImportedStack(
         stack, graph, draft, all_findings, tuple(env_files), translator.names, services, networks
     )
-
-
-def generate_scenario_yaml(paths: Sequence[str], nodes: str | None = None) -> str:
-    """Import stack files, and return the YAML text of a scenario for them. See `import_stack`."""
-    return import_stack(*paths, nodes=nodes).to_plain_yaml(get_stack_folder(paths))
-
-
-def get_stack_folder(paths: Sequence[str]) -> str:
-    """Return the directory of the first of some stack files, which may be given as `NAME=FILE`."""
-    return os.path.dirname(split_stack_name(paths[0])[1])

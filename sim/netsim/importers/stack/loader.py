@@ -35,6 +35,8 @@ from netsim.scenario.validation.file_kind import reject_non_scenario_file
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode, YamlValue, parse_yaml
 
 TOP_LEVEL_RESOURCE_SECTIONS = ("networks", "volumes", "configs", "secrets")
+#: Networks that exist on every node. A stack refers to them as external networks.
+NODE_LOCAL_NETWORKS = ("host", "bridge", "none")
 _SERVICES_KEY_PATTERN = re.compile(r"""\bservices["']?\s*:""")
 
 
@@ -106,13 +108,15 @@ class Stack:
             or name
         )
 
+    def is_node_local(self, network: str) -> bool:
+        """Return whether a network is one of `NODE_LOCAL_NETWORKS`, under any name."""
+        is_external = self.is_external("networks", network)
+        return is_external and self.get_external_name("networks", network) in NODE_LOCAL_NETWORKS
+
     def list_shared_networks(self, first: str, other: str) -> list[str]:
-        """Return the Docker names of the networks to which both named services are attached."""
-        mine, theirs = (
-            {self.get_external_name("networks", name) for name in self.services[service].networks}
-            for service in (first, other)
-        )
-        return sorted(mine & theirs)
+        """Return the networks on which two services can find each other by name."""
+        shared = self.services[first].networks.keys() & self.services[other].networks.keys()
+        return sorted(each for each in shared if not self.is_node_local(each))
 
 
 def parse_stack(
@@ -204,6 +208,10 @@ def _join_networks_of_one_name(
             first_by_key[key] = first_by_name.setdefault(str(name or key), key)
     for service in services.values():
         attached = get_mapping_entries(service.value.get_child("networks"))
+        if not attached and first_by_key.get("default", "default") != "default":
+            assert isinstance(service.value.value, dict)
+            attached = {"default": service.with_value(None)}
+            service.value.value["networks"] = service.with_value(attached)
         for key in [each for each in attached if first_by_key.get(each, each) != each]:
             attached.setdefault(first_by_key[key], attached.pop(key))
 

@@ -126,9 +126,7 @@ class NeedFinder:
         sets = {each.name: each.members[0] for each in list_replica_sets(self.stack)}
         name = sets.get(name, name)
         other = self.stack.services[name]
-        shared = self.stack.list_shared_networks(service.name, name)
-        names = {self.stack.get_external_name("networks", each) for each in shared}
-        is_reachable = bool(names - {"host", "bridge", "none"})
+        is_reachable = bool(self.stack.list_shared_networks(service.name, name))
         is_lasting = other.has_tasks and not is_one_shot(other)
         return name != service.name and is_reachable and is_lasting
 

@@ -24,9 +24,17 @@ from netsim.importers.stack.conventions import (
 )
 from netsim.importers.stack.external import list_unreachable_ports
 from netsim.importers.stack.finding_log import FINDING_IGNORED_SETTING, FindingLog
+from netsim.importers.stack.host_names import list_dns_names
 from netsim.importers.stack.interpolation import load_compose_schema
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.merge import QUANTITY_KEYS, ZERO_DURATION_PATTERN
+from netsim.importers.stack.names import (
+    RESERVED_SERVICE_NAMES,
+    choose_free_name,
+    name_alias,
+    name_network,
+    sanitize_name,
+)
 from netsim.importers.stack.needs import NeedFinder
 from netsim.importers.stack.normalize import (
     get_list_items,
@@ -56,9 +64,6 @@ from netsim.scenario.schema.sysctls import Sysctls
 from netsim.scenario.schema.types import NAME_REGEX
 from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode
 
-#: Networks that exist on every node. A stack refers to them as external networks.
-NODE_LOCAL_NETWORKS = ("host", "bridge", "none")
-_RESERVED_SERVICE_NAMES = ("outside", "leader")
 _LOCAL_DRIVERS = ("bridge", "host", "null", "macvlan", "ipvlan")
 #: The largest values that a scenario takes. Larger ones make no difference.
 _MAX_BY_KEY = {"retries": 1000, "max_attempts": 10**6, "parallelism": 10**6, "pids": 10**7}
@@ -106,12 +111,13 @@ class StackTranslator:
         return {each.name: each.to_settings(self.names) for each in list_replica_sets(self.stack)}
 
     def _sanitize_service_name(self, name: str) -> str:
-        if NAME_REGEX.fullmatch(name) and name not in _RESERVED_SERVICE_NAMES:
+        if NAME_REGEX.fullmatch(name) and name not in RESERVED_SERVICE_NAMES:
             return name
         other = sanitize_name(name, "service")[:55]
-        if other in _RESERVED_SERVICE_NAMES or other in self.names.values():
+        if other in RESERVED_SERVICE_NAMES or other in self.names.values():
             other += "-service"
-        if name not in _RESERVED_SERVICE_NAMES:
+        other = choose_free_name(other, {*list_dns_names(self.stack), *self.names.values()})
+        if name not in RESERVED_SERVICE_NAMES:
             detail = message("stack.invalid_service_name", service=name)
             fix = message("stack_fix.rename_service", name=other)
             self.findings.add_docker_rejection(self.stack.services[name].location, detail, fix)
@@ -226,7 +232,7 @@ class StackTranslator:
         self, service: StackService
     ) -> Iterator[tuple[str, YamlEntry]]:
         for name, given in service.networks.items():
-            if is_node_local_network(self.stack, name):
+            if self.stack.is_node_local(name):
                 yield self.stack.get_external_name("networks", name), given.with_value(None)
                 continue
             if name != "default" and name not in self.stack.resources_by_section["networks"]:
@@ -234,9 +240,9 @@ class StackTranslator:
                 fix = message("stack_fix.declare_network", network=name)
                 self.findings.add_docker_rejection(given.location, text, fix)
             items = get_list_items(given.value.get_child("aliases"))
-            aliases = [alias for alias in items if isinstance(alias.value, str)]
+            aliases = [x.with_value(name_alias(x.value)) for x in items if isinstance(x.value, str)]
             settings = {"aliases": given.with_value(aliases)} if aliases else None
-            yield sanitize_network_name(name), given.with_value(settings)
+            yield name_network(self.stack, name), given.with_value(settings)
 
     def _translate_ports(self, service: StackService) -> Iterator[YamlNode]:
         for port in service.ports:
@@ -361,8 +367,8 @@ class StackTranslator:
         entries: dict[str, YamlEntry] = {}
         for service in self.stack.services.values():
             for name, given in service.networks.items():
-                key = sanitize_network_name(name)
-                if key not in entries and not is_node_local_network(self.stack, name):
+                key = name_network(self.stack, name)
+                if key not in entries and not self.stack.is_node_local(name):
                     entry = self.stack.resources_by_section["networks"].get(name) or given
                     entries[key] = entry.with_value(
                         dict(self._translate_network(name, entry.value))
@@ -425,24 +431,7 @@ def _read_settings(node: YamlNode, keeps_zero: str = "") -> dict[str, YamlEntry]
 
 def is_node_local_network(stack: Stack, name: str) -> bool:
     """Return whether a stack's network is one of `NODE_LOCAL_NETWORKS`, under any name."""
-    is_external = stack.is_external("networks", name)
-    return is_external and stack.get_external_name("networks", name) in NODE_LOCAL_NETWORKS
-
-
-def sanitize_network_name(name: str) -> str:
-    """Convert a Docker network name to a name that is valid for a network in a scenario.
-
-    Invalid characters, such as dots, become hyphens. A reserved name such as `ingress` gets the
-    suffix `-net`.
-    """
-    plain = sanitize_name(name, "network")[:60]
-    is_reserved = plain in (*NODE_LOCAL_NETWORKS, "ingress", "docker_gwbridge")
-    return f"{plain}-net" if is_reserved else plain
-
-
-def sanitize_name(name: str, default: str) -> str:
-    """Replace the characters that a name in a scenario cannot have."""
-    return re.sub(r"[^a-zA-Z0-9_-]+", "-", name).strip("-_") or default
+    return stack.is_node_local(name)
 
 
 def _combine_subnets(texts: Iterable[str]) -> str | None:

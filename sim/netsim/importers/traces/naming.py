@@ -11,8 +11,8 @@ from netsim.importers.stack.host_names import (
     map_aliases_to_services,
 )
 from netsim.importers.stack.importer import ImportedStack
+from netsim.importers.stack.names import sanitize_name
 from netsim.importers.stack.programs import identify_service
-from netsim.importers.stack.translate import sanitize_name
 from netsim.importers.traces.callees import ServiceNamer
 from netsim.importers.traces.requests import Endpoint
 from netsim.scenario.programs import identify_program

@@ -79,7 +79,7 @@ guessed_nodes: >-
   {% if count > 1 %}{{ count }} nodes of {{ where }} are assumed to have it.
   {%- elif count %}{{ where }} is assumed to have it.
   {%- else %}No node is left for it, so these tasks stay pending.{% endif %}
-no_common_network: "The settings of {{ caller }} name {{ callee }}, but they have no network in common."
+no_common_network: "The settings of {{ caller }} name {{ callee }}, but they have no overlay network in common."
 pinned_data: >-
   {% if label %}If only one node has {{ label }}, {{ service }} is down whenever that node is. If
   several do, it can start without its data.

@@ -64,7 +64,10 @@ remove_constraint: "Remove one of the two constraints."
 use_x86_64: "Write node.platform.arch == x86_64."
 add_label: "Run `docker node update --label-add {{ label }}={{ value }} NODE`."
 label_option: "Confirm or correct it with --label {{ label }}."
-attach_network: "Attach {{ service }} to {{ networks | listed('or') }}."
+attach_network: >-
+  {% set own = networks | reject("in", ("bridge", "host", "none")) | list %}
+  {%- if own %}Attach {{ service }} to {{ own | listed('or') }}.
+  {%- else %}Attach both to an overlay network. Docker's built-in networks have no DNS.{% endif %}
 replicate_data: >-
   Replicate the data of {{ service }} to a second node, or use shared storage. Until then, keep it on
   the node that has its data.
