@@ -11,20 +11,6 @@ theme:
     - {media: "(prefers-color-scheme: dark)", scheme: slate}
 plugins:
   - search
-  - mkdocstrings:
-      handlers:
-        python:
-          paths: [sim]
-          options:
-            docstring_section_style: list
-            filters: ["!^_", "!^(model_config|wrap|with_tables)$"]
-            heading_level: 3
-            inherited_members: true
-            members_order: source
-            separate_signature: true
-            show_bases: false
-            show_root_heading: true
-            show_source: false
 markdown_extensions:
   - admonition
   - attr_list

@@ -21,6 +21,8 @@ class Score(NamedTuple):
 
     Attributes:
         what: What was predicted.
+        kind: The key of the kind whose row it counts in. None for a further figure of cases that
+            another score counts, or a detail. Only its lab's README shows that.
         lab: The folder whose README has the method. It needs the comment `<!-- scores: LAB -->`.
         agree: The number of cases within the tolerance.
         cases: The number of all cases.
@@ -30,10 +32,11 @@ class Score(NamedTuple):
         command: What measures or compares the cases again. Empty if the repository has no script.
         hardware: A key of the file's `hardware`.
         model_labelled: Whether a language model gave the right answers, and not a measurement.
-        headline: Whether the README shows it. Only a blind score can.
+        is_worst_of_kind: Whether its largest miss is that of its kind. Each kind has one.
     """
 
     what: str
+    kind: str | None
     lab: str
     agree: int
     cases: int
@@ -43,7 +46,7 @@ class Score(NamedTuple):
     command: str
     hardware: str
     model_labelled: bool = False
-    headline: bool = False
+    is_worst_of_kind: bool = False
 
     @property
     def result(self) -> str:
@@ -59,6 +62,21 @@ class Score(NamedTuple):
         return self.what, self.result, self.tolerance, kind, self.largest_miss
 
 
+class Kind(NamedTuple):
+    """A kind of prediction. Its row adds up all its scores, so that none can be picked.
+
+    Attributes:
+        what: What is predicted.
+        tolerance: When a case agrees, in short.
+        headline: Whether the README shows it.
+    """
+
+    what: str
+    tolerance: str
+    headline: bool = False
+
+
+KIND_HEADER = ("Prediction", "Blind", "Fitted", "Tolerance", "Largest miss")
 HEADER = ("Prediction", "Agree", "Tolerance", "Kind", "Largest miss")
 
 
@@ -76,13 +94,30 @@ def load_consistency_results() -> dict[str, dict[str, Any]]:
     return dict(_load("consistency"))
 
 
-def _format_headlines(scores: Iterable[Score]) -> str:
-    rows = [
-        (f"[{x.what}]({x.lab}/README.md)", f"{x.result} within {x.tolerance}", x.largest_miss)
-        for x in scores
-        if x.headline and x.blind
-    ]
-    return format_table(("Blind prediction", "Result", "Largest miss"), rows)
+def _add_up(scores: Sequence[Score]) -> str:
+    if not scores:
+        return "-"
+    result = f"{sum(x.agree for x in scores):,} of {sum(x.cases for x in scores):,}"
+    return f"{result}, model-labelled" if any(x.model_labelled for x in scores) else result
+
+
+def _format_kinds(scores: Iterable[Score]) -> dict[str, str]:
+    """Return the table of all kinds, and that of the README."""
+    kinds = {key: Kind(**fields) for key, fields in _load("kinds").items()}
+    rows, headlines = [], []
+    for key, own in group_by_key((each.kind, each) for each in scores if each.kind).items():
+        kind = kinds[key]
+        (worst,) = (each for each in own if each.is_worst_of_kind)
+        blind, fitted = [x for x in own if x.blind], [x for x in own if not x.blind]
+        cells = kind.what, _add_up(blind), _add_up(fitted), kind.tolerance, worst.largest_miss
+        labs = dict.fromkeys(f"`{each.lab}`" for each in own)
+        rows.append((*cells, ", ".join(labs)))
+        if kind.headline:
+            headlines.append(cells)
+    return {
+        "scores: all": format_table((*KIND_HEADER, "Method in"), rows),
+        "scores: headlines": format_table(KIND_HEADER, headlines),
+    }
 
 
 def _iter_consistency_rows(*, only_misses: bool) -> Iterator[Sequence[str]]:
@@ -103,10 +138,7 @@ def render_tables() -> dict[str, str]:
     scores, hardware = load_scores(), _load("hardware")
     checks = ("Check", "Figure", "Result", "Limit")
     tables = {
-        "scores: headlines": _format_headlines(scores),
-        "scores: all": format_table(
-            (*HEADER, "Method in"), ((*x.cells, f"`{x.lab}`") for x in scores)
-        ),
+        **_format_kinds(scores),
         "consistency: misses": format_table(checks, _iter_consistency_rows(only_misses=True)),
         "consistency: all": format_table(
             (*checks, "Seeds"), _iter_consistency_rows(only_misses=False)

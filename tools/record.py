@@ -92,7 +92,7 @@ def list_parts() -> list[Part]:
     """Return all parts, the cheap ones first. Each follows those whose files it reads."""
     pages = [
         Command([f"tools.docs_{name}"], output=f"docs/{name.replace('_', '-')}.md")
-        for name in ("scenario", "preset_keys", "model", "software", "machines")
+        for name in ("scenario", "preset_keys", "model", "software", "machines", "api")
     ]
     writers = [Command([f"tools.docs_{name}"]) for name in ("findings", "reference", "scores")]
     schema = Command(["tools.scenario_schema"], output="sim/netsim/data/scenario.schema.json")
@@ -108,7 +108,7 @@ def list_parts() -> list[Part]:
         ),
         Part(
             "pages",
-            "A schema, an option, a data file or validation/scores.yaml",
+            "A schema, an option, the API, a data file or validation/scores.yaml",
             [schema, *pages, *writers],
         ),
         Part(

@@ -16,7 +16,7 @@ import netsim
 from netsim.cli.main import app
 from netsim.scenario import thresholds
 from tests.helpers import REPO_ROOT
-from tools import docs_preset_keys, docs_reference, docs_scenario
+from tools import docs_api, docs_preset_keys, docs_reference, docs_scenario
 from tools.pages import PAGES, find_inline_code, read_code_blocks, read_page
 
 OPTIONS_BY_COMMAND = {
@@ -87,7 +87,7 @@ def test_fault_and_operation_fragments_are_valid(tmp_path: Path) -> None:
 
 
 def test_api_reference_lists_every_public_name() -> None:
-    names = re.findall(r"^::: netsim\.(\w+)$", read_page("api.md"), re.MULTILINE)
+    names = re.findall(r"^### `netsim\.(\w+)`$", read_page("api.md"), re.MULTILINE)
 
     assert set(names) == set(netsim.__all__)
 
@@ -100,7 +100,7 @@ def test_scenario_reference_is_current() -> None:
 
 @pytest.mark.slow
 def test_other_reference_pages_are_current() -> None:
-    pages = docs_reference.render_pages()
+    pages = docs_reference.render_pages() | {"api.md": docs_api.render_page()}
 
     assert [name for name, text in pages.items() if read_page(name) != text] == []
 

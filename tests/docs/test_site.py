@@ -15,7 +15,7 @@ pytestmark = pytest.mark.slow
 
 
 def test_site_builds_in_strict_mode_without_external_assets(tmp_path: Path) -> None:
-    pytest.importorskip("mkdocstrings", reason="requires the docs extra")
+    pytest.importorskip("material", reason="requires the docs extra")
     args = [sys.executable, "-m", "mkdocs", "build", "--strict", "--site-dir", str(tmp_path)]
 
     process = subprocess.run(args, cwd=REPO_ROOT, capture_output=True, text=True)
