@@ -31,7 +31,7 @@ def shell() -> Iterator[InteractiveShell]:
     sys.modules["__main__"] = main_module
 
 
-@pytest.mark.sample("mesh-or-host-mode")
+@pytest.mark.full
 @pytest.mark.parametrize("path", NOTEBOOKS, ids=lambda path: path.stem)
 def test_notebook_runs_without_errors(
     path: Path, shell: InteractiveShell, monkeypatch: pytest.MonkeyPatch

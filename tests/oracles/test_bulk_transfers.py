@@ -91,6 +91,7 @@ def compute_goodput_bytes_per_s(record: RunRecord, duration_s: float, name: str 
 
 
 @pytest.mark.parametrize(("rtt_s", "loss"), [(0.01, 1e-3), (0.02, 3e-4), (0.04, 1e-3), (0.1, 3e-3)])
+@pytest.mark.sample("0.04-0.001", "0.1-0.003")
 def test_reno_throughput_follows_square_root_law(rtt_s: float, loss: float, tmp_path: Path) -> None:
     """Throughput is MSS / RTT * sqrt(3 / 2p) (Mathis et al., 1997).
 

@@ -28,6 +28,7 @@ def test_27_of_40_predictions_are_within_tolerance(comparisons: list[PublishedCo
     assert sum(row.is_within_tolerance for row in comparisons) >= 27
 
 
+@pytest.mark.full
 def test_range_factors_are_those_that_the_figures_imply(
     comparisons: list[PublishedComparison],
 ) -> None:

@@ -63,6 +63,7 @@ def list_mean_waits_s(records: list[RunRecord]) -> list[float]:
 
 
 @pytest.mark.parametrize("load", LOADS)
+@pytest.mark.sample("0.5", "0.8")
 def test_single_worker_matches_mm1_queue(load: float, tmp_path: Path) -> None:
     length = {0.5: 30, 0.8: 80, 0.95: 900}[load]
     records = simulate_runs(
@@ -101,6 +102,7 @@ def test_constant_service_time_matches_lindley_recursion(load: float, tmp_path: 
 
 
 @pytest.mark.parametrize("load", LOADS)
+@pytest.mark.sample("0.5", "0.8")
 def test_multiple_workers_match_erlang_c(load: float, tmp_path: Path) -> None:
     workers = 4
     length = {0.5: 15, 0.8: 30, 0.95: 300}[load]

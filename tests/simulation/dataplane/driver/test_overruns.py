@@ -185,6 +185,7 @@ def count_free_rows(layout: TableLayout) -> list[int]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", [0, 1, 2, 4, 5, 6])
+@pytest.mark.sample(every=3)
 def test_tables_may_move_after_any_allocation(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """Python code that kept a view of a row across a call would now read or write the old array."""
     expected = simulate_storm(seed)
