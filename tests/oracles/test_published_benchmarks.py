@@ -14,7 +14,7 @@ from validation.published import (
     derive_cost_factors,
 )
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.full
 
 
 @pytest.fixture(scope="module")
@@ -22,13 +22,11 @@ def comparisons() -> list[PublishedComparison]:
     return compare_with_published()
 
 
-@pytest.mark.full
 def test_27_of_40_predictions_are_within_tolerance(comparisons: list[PublishedComparison]) -> None:
     assert len(comparisons) == 40
     assert sum(row.is_within_tolerance for row in comparisons) >= 27
 
 
-@pytest.mark.full
 def test_range_factors_are_those_that_the_figures_imply(
     comparisons: list[PublishedComparison],
 ) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+from dataclasses import replace
 
 import pytest
 
@@ -45,6 +46,22 @@ def test_run_that_makes_no_progress_is_stopped(
 
     with pytest.raises(RunawayError):
         runner.simulate_replication(job, 0, Executor(), stop=lambda: False)
+
+
+@pytest.mark.parametrize(("nodes", "is_stopped"), [(1000, False), (10, True)])
+def test_steady_start_may_fill_ipvs_with_each_task_on_each_node(
+    nodes: int, monkeypatch: pytest.MonkeyPatch, *, is_stopped: bool
+) -> None:
+    """The memory of 1,000 nodes with 10,000 tasks appears before the run has done any work."""
+    costs = guard.load_unit_costs()
+    filled_bytes = 1000 * 10_000 * costs["passed_backend_bytes"]
+    uses = iter([(0, 0), (0, costs["guard_allowance_bytes"] + filled_bytes)])
+    size = guard.RunSize.of_setup(make_model())
+    monkeypatch.setattr(guard.RunGuard, "_measure_use", lambda _: next(uses))
+    monkeypatch.setattr(guard.RunSize, "of_setup", lambda _: size)
+    model = replace(make_model(), nodes=range(nodes), tasks=range(10_000))
+
+    assert (guard.RunGuard(model).find_error() is RunawayError) == is_stopped
 
 
 def test_slow_machine_is_not_stopped_but_earlier_work_pays_for_no_hang() -> None:
