@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import cache, partial
 from itertools import pairwise
 from pathlib import Path
@@ -141,8 +141,14 @@ def _iter_service_operations(row: Json) -> Iterator[Json]:
             yield {"at": f"{at_s}s", verb: {row["name"]: argument}}
 
 
-def simulate(model: Model, group: Sequence[Json], seed: int) -> dict[str, list[Json]]:
-    """Return the state of each service at the end of each step."""
+def simulate(
+    model: Model,
+    group: Sequence[Json],
+    seed: int,
+    observe: Callable[[SwarmCluster, str], Json] | None = None,
+) -> dict[str, list[Json]]:
+    """Return the state of each service at the end of each step, or what `observe` gives."""
+    observe = observe or _observe
     swarm = build_control_plane(model, seed, 0, PicosecondEnvironment(0)).swarm
     swarm.membership.is_running = True  # This keeps gossip from starting, which is not needed.
     states: dict[str, list[Json]] = {row["name"]: [] for row in group}
@@ -155,7 +161,7 @@ def simulate(model: Model, group: Sequence[Json], seed: int) -> dict[str, list[J
         # The next command can have the same rounded time.
         swarm.env.run_until_ps(round((_LEAD_S + step["until"]) * PS_PER_S) - 1)
         for name, steps in states.items():
-            steps.append(_observe(swarm, name))
+            steps.append(observe(swarm, name))
     return states
 
 

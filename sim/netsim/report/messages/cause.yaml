@@ -15,7 +15,13 @@ tasks_without_address: >-
   {{ 'has' if tasks == 1 else 'have' }} no IP address
 rollout_stuck: "the {{ operation }} of {{ services | listed(limit=2) }} cannot complete"
 not_scaled: "{{ services | listed(limit=2) }} cannot reach {{ replicas | plural('replica') }}"
-rolled_back: "the update of {{ service }} was rolled back"
+rolled_back: >-
+  the update of {{ service }} was rolled back{% if task is defined %} when {{ task }} failed{% endif %}
+paused: "the {{ 'rollback' if is_rollback else 'update' }} of {{ service }} paused when {{ task }} failed"
+update_ended: >-
+  {{ cause }}{% for name, count in releases %}{{ ". It leaves " if loop.first else " and " }}{{ count | plural('task') }}
+  of {{ name or "the first release" }}{{ " running" if loop.last else "" }}{% endfor %}
+  {%- if may_roll_back %}. With failure_action: rollback, Swarm would restore the earlier release{% endif %}
 swarm_frozen: the swarm lost the ability to replace tasks or apply changes
 drops_requests: "{{ service }} drops requests in flight"
 killed_repeatedly: "tasks of {{ service }} are killed repeatedly"

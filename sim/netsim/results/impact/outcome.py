@@ -169,7 +169,10 @@ def measure_client_impact(
         worse = _downgrade_for_interruptions(swarm, interruptions)
     if worse is not None:
         return ClientImpact(worse, harms, None, interruptions)
-    is_over = swarm.result is Outcome.RECOVERS or get_milestone_s(event, "recovered_s") is not None
+    has_milestone = get_milestone_s(event, "recovered_s") is not None
+    is_over = swarm.result is Outcome.RECOVERS or (
+        has_milestone and swarm.result is not Outcome.STUCK
+    )
     recovered_s = _measure_recovery_s(event, harms) if is_over else None
     return ClientImpact(swarm, harms, recovered_s, interruptions)
 

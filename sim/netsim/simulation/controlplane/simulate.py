@@ -18,6 +18,7 @@ from netsim.simulation.controlplane.reporting.outcomes import (
 )
 from netsim.simulation.controlplane.reporting.repairs import collect_repairs
 from netsim.simulation.controlplane.reporting.service_counters import collect_service_counters
+from netsim.simulation.controlplane.reporting.update_outcomes import audit_update_outcomes
 from netsim.simulation.controlplane.swarm import SwarmCluster
 from netsim.simulation.environment import PicosecondEnvironment
 
@@ -60,6 +61,7 @@ def collect_control_plane_results(swarm: SwarmCluster) -> dict[str, Any]:
     The keys are field names of `RunRecord`.
     """
     outcomes = evaluate_recovery_outcomes(swarm)
+    audit_update_outcomes(swarm, outcomes)
     events = collect_failovers(swarm)
     crashes = (x for x in events if x["kind"] == "crash" and x.get("node_back_s") is None)
     nodes = zip(swarm.underlay.names, swarm.store.nodes, strict=False)

@@ -37,6 +37,7 @@ class Rollout(SwarmComponent):
         revision: The version of the service that the slots get.
         config: The service's `update_config`, or its `rollback_config` in a rollback.
         is_canceled: Whether a newer version or a new leader has ended the pass.
+        failed_task: The new task that has last counted as a failure.
     """
 
     def __init__(
@@ -54,6 +55,7 @@ class Rollout(SwarmComponent):
         spec = service.spec
         self.config = spec.rollback_config if self.is_rollback else spec.update_config
         self.is_canceled = False
+        self.failed_task: StoredTask | None = None
         self._tasks = tasks
         self._on_failure = on_failure
         self._queue = deque({task: task.desired_state for task in slot} for slot in slots)
@@ -106,6 +108,7 @@ class Rollout(SwarmComponent):
             since_ps = self._watched.pop(task)
             if since_ps is None or self.env.now_ps - since_ps <= monitor_ps:
                 self._failure_count += 1
+                self.failed_task = task
         if self._failure_count / self._slot_count > self.config.max_failure_ratio:
             self._has_failed = True
             self._queue.clear()

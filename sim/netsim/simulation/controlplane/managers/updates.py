@@ -10,14 +10,19 @@ from __future__ import annotations
 from collections.abc import Sequence
 from functools import partial
 
+from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.scenario.schema.services import ServiceSpec
 from netsim.simulation.controlplane.managers.jobs import JobOrchestrator
 from netsim.simulation.controlplane.managers.rollout import Rollout
 from netsim.simulation.controlplane.managers.store import StoredService, StoredTask
-from netsim.simulation.controlplane.recovery.failover_timeline import FailoverTimeline
+from netsim.simulation.controlplane.recovery.failover_timeline import (
+    FailoverRecord,
+    FailoverTimeline,
+)
 from netsim.simulation.controlplane.recovery.pending_reasons import (
     MissingTaskCauseTracker,
+    explain_unmet_need,
     prepend_consequence_to_cause_message,
 )
 from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
@@ -42,6 +47,8 @@ class ServiceUpdater(SwarmComponent):
         self.blockers = blockers
         self.failovers = failovers
         self._rollouts: dict[str, Rollout] = {}
+        # The update or rollback whose spec each service has got last.
+        self._records: dict[str, FailoverRecord] = {}
         self.raft.on_leader_change.append(self._on_leader_change)
 
     def scale(self, name: str, replicas: int) -> SimpyProcessGenerator:
@@ -65,6 +72,7 @@ class ServiceUpdater(SwarmComponent):
         yield from self.raft.commit()
         service = self.store.services[name]
         service.revise(spec, keeps_containers=keeps_containers)
+        self._follow_last_record(name, "update")
         service.update_state = None
         self._apply_change(service)
         if name not in self._rollouts and not spec.is_job:
@@ -78,8 +86,20 @@ class ServiceUpdater(SwarmComponent):
             self.log("no previous form", name)
             return
         service.switch_to(service.previous_version)
-        service.update_state = "rollback_started"
+        self._follow_last_record(name, "rollback")
+        self._set_state(service, "rollback_started")
         self._apply_change(service)
+
+    def _follow_last_record(self, name: str, verb: str) -> None:
+        for record in reversed(self.failovers.records):
+            if (record.verb, record.target) == (verb, name):
+                self._records[name] = record
+                return
+
+    def _set_state(self, service: StoredService, state: str) -> None:
+        service.update_state = state
+        if record := self._records.get(service.name):
+            record.update_state = state
 
     def _apply_change(self, service: StoredService) -> None:
         if service.spec.is_job:
@@ -136,7 +156,7 @@ class ServiceUpdater(SwarmComponent):
         self._rollouts[service.name] = rollout
         self.env.process(self._supervise(rollout))
         if service.update_state is None:
-            service.update_state = "updating"
+            self._set_state(service, "updating")
             self._reconcile(service)
 
     def _supervise(self, rollout: Rollout) -> SimpyProcessGenerator:
@@ -158,13 +178,14 @@ class ServiceUpdater(SwarmComponent):
         if rollout.is_canceled or service.update_state is None:
             return
         if rollout.config.failure_action == "pause" or rollout.is_rollback:
+            self._record_failure(rollout, is_rolled_back=False)
             self._end_update(service, "paused")
         elif service.previous_version is not None:
             self.log("update failed, rolls back", service.name)
-            self._record_rollback(service)
+            self._record_failure(rollout, is_rolled_back=True)
             service.switch_to(service.previous_version)
             service.previous_version = None  # An automatic rollback cannot be undone.
-            service.update_state = "rollback_started"
+            self._set_state(service, "rollback_started")
             self._apply_change(service)
 
     def _end_update(self, service: StoredService, result: str) -> None:
@@ -173,22 +194,32 @@ class ServiceUpdater(SwarmComponent):
         if service.update_state != result:
             self.log(f"rollback {result}" if is_rollback else f"update {result}", service.name)
         if service.update_state is not None:
-            service.update_state = f"rollback_{result}" if is_rollback else result
+            self._set_state(service, f"rollback_{result}" if is_rollback else result)
             self._reconcile(service)
 
-    def _record_rollback(self, service: StoredService) -> None:
-        """Record in the failover record why a service update failed and was rolled back."""
-        failure = self.blockers.last_failures.get(service.name)
-        for record in reversed(self.failovers.records):
-            if (record.verb, record.target) == ("update", service.name):
-                record.is_rolled_back = True
-                consequence = message("cause.rolled_back", service=service.name)
-                record.cause = (
-                    prepend_consequence_to_cause_message(failure.cause, consequence)
-                    if failure
-                    else None
-                )
-                return
+    def _record_failure(self, rollout: Rollout, *, is_rolled_back: bool) -> None:
+        """Record in the failover record which task has stopped an update, and why it failed."""
+        task = rollout.failed_task
+        record = self._records.get(rollout.service.name)
+        if task is None or record is None:
+            return
+        consequence = message(
+            "cause.rolled_back" if is_rolled_back else "cause.paused",
+            service=task.service,
+            task=task.name,
+            is_rollback=rollout.is_rollback,
+        )
+        failure = self.blockers.last_failures.get(task.service)
+        if task.times.unmet_need:
+            cause = prepend_consequence_to_cause_message(explain_unmet_need(task), consequence)
+        elif failure and failure.task_id > record.max_task_id_before_fault:
+            cause = prepend_consequence_to_cause_message(failure.cause, consequence)
+        else:
+            cause = Cause(code=CauseCode.EXIT_CODE, where=task.service, message=consequence)
+        record.update_failure = cause
+        if is_rolled_back:
+            record.is_rolled_back = True
+            record.cause = cause
 
 
 def _keep_job_concurrency(service: StoredService) -> ServiceSpec:

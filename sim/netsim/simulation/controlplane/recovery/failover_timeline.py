@@ -44,6 +44,8 @@ class FailoverRecord:
         is_waiting_for_kv_store: Whether the operation is waiting for the key-value store.
         is_operation_refused: Whether the operation was refused.
         is_rolled_back: Whether the update failed and was rolled back.
+        update_state: The `update_state` of the service, while this update or rollback is its last.
+        update_failure: The failed task that has paused it or rolled it back, and why it failed.
         is_fault_active: Whether the fault has not ended yet.
         waits_for_fault_end: Whether the fault is known to end, and nothing else repairs it.
         fault_ended_at_ps: When the fault ended.
@@ -73,6 +75,8 @@ class FailoverRecord:
     is_waiting_for_kv_store: bool = False
     is_operation_refused: bool = False
     is_rolled_back: bool = False
+    update_state: str | None = None
+    update_failure: Cause | None = None
     is_fault_active: bool = False
     waits_for_fault_end: bool = False
     fault_ended_at_ps: int | None = None
@@ -101,6 +105,11 @@ class FailoverRecord:
     def is_awaiting_recovery(self) -> bool:
         """Whether the swarm has not yet recovered from this fault or operation."""
         return "recovered_s" not in self.milestone_times_s and not self.is_operation_refused
+
+    @property
+    def is_paused(self) -> bool:
+        """Whether a failed task has paused this update, or its rollback."""
+        return self.update_state in ("paused", "rollback_paused")
 
     @property
     def has_rebooted_nodes(self) -> bool:

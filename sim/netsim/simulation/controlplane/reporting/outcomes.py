@@ -23,6 +23,7 @@ from netsim.simulation.controlplane.recovery.pending_reasons import (
     explain_unmet_need,
     prepend_consequence_to_cause_message,
 )
+from netsim.simulation.controlplane.reporting.update_outcomes import apply_update_state
 from netsim.simulation.controlplane.swarm import SwarmCluster
 
 #: Causes that retries cannot remove. They persist until another fault or operation occurs.
@@ -56,9 +57,12 @@ def evaluate_recovery_outcomes(swarm: SwarmCluster) -> list[RecoveryOutcome]:
         result, cause = _classify_recovery(
             swarm, record, incomplete, awaits_leader="leader_elected_s" in missed
         )
-        if result is not Outcome.RECOVERS and "recovered_s" not in record.milestone_times_s:
+        result, cause = apply_update_state(swarm, record, result, cause)
+        has_recovered = "recovered_s" in record.milestone_times_s and not record.is_paused
+        if result is not Outcome.RECOVERS and not has_recovered:
             missed.add("recovered_s")
-        is_permanent = cause is not None and cause.code in PERSISTENT_CAUSE_CODES and is_settled()
+        persists = record.is_paused or (cause is not None and cause.code in PERSISTENT_CAUSE_CODES)
+        is_permanent = persists and is_settled()
         outcomes.append(
             RecoveryOutcome(result, cause, frozenset(missed), is_permanent, record.is_rolled_back)
         )
