@@ -335,7 +335,7 @@ scores:
     cases: 112
     blind: false
     tolerance: 1.5x or 5 requests, in all streams
-    largest_miss: No failed request instead of 474. Three misses are a false PASS
+    largest_miss: No failed request instead of 474. netsim is inconclusive for the three without a failure
     command: python -m validation.swarm_lab.pairs compare FILE
     hardware: namespaces
     is_worst_of_kind: true
@@ -348,6 +348,16 @@ scores:
     tolerance: The same state after each step
     largest_miss: Docker had one running task fewer, for an unknown reason
     command: python -m validation.swarm_lab.sequences FILE
+    hardware: namespaces
+  - what: Outcomes of random updates
+    kind: orchestrator
+    lab: validation/swarm_lab/sequences
+    agree: 25
+    cases: 26
+    blind: true
+    tolerance: Docker's update state after each update
+    largest_miss: A global service was back on its old release, with the state completed
+    command: python -m validation.swarm_lab.sequences.outcomes FILE
     hardware: namespaces
   - what: Chosen and random commands
     kind: orchestrator

@@ -73,12 +73,13 @@ class CheckData(AnalysisModel):
 
     @property
     def exceeded(self) -> list[Limit]:
-        """The hard limits, such as a subnet's size, that are exceeded and not ignored."""
+        """The limits, such as a subnet's size, that are exceeded for certain and not ignored."""
         reported = {finding.detail for finding in self.findings}
+        failing = {each.detail for each in self.findings if each.verdict_effect == "fails"}
         return [
             limit
             for limit in self.limits
-            if limit.status == "exceeded" and limit.detail in reported
+            if limit.detail in (reported if limit.status == "exceeded" else failing)
         ]
 
 

@@ -31,7 +31,7 @@ def check_scenario(
 
     Reports all errors, not just the first. Limits include subnet addresses, conntrack entries,
     ports and MTU. Exits with code 3 if the file is invalid or docker stack deploy would reject it,
-    and with code 4 if a hard limit is exceeded.
+    and with code 4 if a limit is exceeded.
 
     Examples:
         netsim check docker-stack.yml

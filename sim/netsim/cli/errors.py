@@ -49,8 +49,9 @@ class ExitCode(IntEnum):
 
 
 def get_exit_code(verdict: str) -> ExitCode:
-    """Return the exit code for the word with which every report of a result starts its verdict."""
-    return ExitCode.OK if verdict in PASSING_VERDICTS else ExitCode[verdict]
+    """Return the exit code for a status, or for the word with which a report shows it."""
+    word = verdict.upper()
+    return ExitCode.OK if word in PASSING_VERDICTS else ExitCode[word]
 
 
 class UsageError(NetsimError):

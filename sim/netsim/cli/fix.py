@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from netsim.cli import options
-from netsim.cli.errors import ExitCode, UsageError
+from netsim.cli.errors import ExitCode, UsageError, get_exit_code
 from netsim.cli.options import OUTPUT_HELP_HEADING, OutputFormat, declare_option
 from netsim.cli.output import convert_write_errors_to_usage_errors, print_result
 from netsim.cli.progress import CompileProgress, show_steps
@@ -19,8 +19,6 @@ from netsim.core.portability import make_relative_path
 
 if TYPE_CHECKING:
     from netsim.api.fix import Fix
-
-_EXIT_CODES = {"pass": ExitCode.OK, "inconclusive": ExitCode.INCONCLUSIVE, "fail": ExitCode.FAIL}
 
 
 def fix_scenario(
@@ -100,7 +98,7 @@ def fix_scenario(
         output_format,
         quiet=quiet,
     )
-    raise typer.Exit(ExitCode.INTERRUPTED if is_interrupted else _EXIT_CODES[result.status])
+    raise typer.Exit(ExitCode.INTERRUPTED if is_interrupted else get_exit_code(result.status))
 
 
 def _save_changes(result: Fix, patch_file: Path | None, *, write: bool) -> str:

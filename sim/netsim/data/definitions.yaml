@@ -686,8 +686,11 @@ default threshold:
   peak:
     meaning: >-
       The thresholds also hold if the peak of the load lasts. A constant load gets these longer runs if it could
-      collapse or stays undecided, except with `--effort verdict`.
+      collapse or stays undecided.
     applies_to: Loads that vary.
+  max_load:
+    meaning: The load is not above the whole range of the max load. Otherwise this is inconclusive.
+    applies_to: Runs that search for the max load, without an `update` or `scale`.
   draw:
     meaning: The thresholds also hold in the worst sample.
     applies_to: Swarms in which one is clearly worse than the typical one.
@@ -708,6 +711,9 @@ default threshold:
   serves:
     meaning: The stack file shows no reason why a service cannot answer, such as a wrong port.
     applies_to: Services that requests reach.
+  findings:
+    meaning: No finding prevents a pass. Otherwise this is inconclusive.
+    applies_to: Findings that you do not ignore.
   limits.cpu.limit:
     meaning: No CPU limit exceeds the CPUs of the task's node, which dockerd rejects.
     applies_to: The initial tasks, unless the node size is assumed. Later tasks are rejected in the simulation.
@@ -722,7 +728,7 @@ default threshold:
     applies_to: All scenarios.
   services.SERVICE.updated:
     meaning: >-
-      The rolling update or the scaling completes and is not rolled back. If the run ends first, this is inconclusive.
+      The rolling update or the scaling completes, and is neither paused nor rolled back. If the run ends first, this is inconclusive.
     applies_to: Each `update` and `scale` in `operations` that no later one supersedes.
     shown_as: [services.SERVICE.scaled]
 
@@ -1011,7 +1017,7 @@ exit code:
   "3":
     meaning: An input file is invalid.
   "4":
-    meaning: A hard limit is exceeded, such as the number of addresses in a subnet.
+    meaning: A limit is exceeded, such as the number of addresses in a subnet.
     fix: Raise the limit, or pass `--ignore-limits`.
   "98":
     meaning: The runs or the input were not enough to decide a threshold or a plan.
@@ -1020,8 +1026,8 @@ exit code:
       Follow the last line: add runs, lengthen `duration`, or state the missing input. For a plan, raise `--max-runs` or
       `--tolerance`.
   "99":
-    meaning: "A threshold or check failed. `PARTIAL`: the patch of `netsim fix` meets only some of the goals."
-    shown_as: [FAIL, PARTIAL]
+    meaning: A threshold or check failed.
+    shown_as: [FAIL]
   "130":
     meaning: You pressed Ctrl-C.
     shown_as: [INTERRUPTED]

@@ -172,7 +172,6 @@ stack:
   impossible-constraint:
     title: No node can meet a constraint
     verdict_effect: fails
-    needs_requests: true
     harm: cannot_serve
     severity: error
     why: The placement constraints contradict each other or name a value that no node reports, so the tasks stay pending. `netsim check` exits with code 3.
@@ -197,6 +196,14 @@ stack:
     harm: cannot_serve
     why: A service resolves and reaches another service only through a network that both are attached to.
     fix: Attach both services to the same overlay network.
+  no-replicas:
+    title: Service has no replicas
+    verdict_effect: fails
+    needs_requests: true
+    quotes_repeats: true
+    harm: cannot_serve
+    why: A site, or a data store that an application names, runs no task.
+    fix: Set `replicas` to at least 1, or remove what refers to the service.
   local-data:
     title: Data stays behind if the task moves
     verdict_effect: none
@@ -395,6 +402,13 @@ stack:
     severity: note
     why: A stack file does not say which services users call. netsim decides that from the configuration, the addresses in settings, the images and the names, in this order. Webhooks, consoles, exporters and telemetry collectors get no requests.
     fix: "Add `x-netsim: {role: app}` to a service that users call, or `role: tool` to one that they do not."
+  dns-loop:
+    title: Docker's resolver forwards to itself
+    verdict_effect: none
+    short: "If a service is down, the DNS lookups of {} loop: remove dns"
+    harm: lost_reserve
+    why: The resolver at 127.0.0.11 forwards unknown names to the servers under `dns`. If that is itself, each such lookup loops and floods the log of dockerd.
+    fix: Remove 127.0.0.11 from `dns`. Containers ask that resolver anyway.
   exposed-port:
     title: Internal port is published
     verdict_effect: none
@@ -495,6 +509,13 @@ scenario:
     quotes_repeats: true
     why: At least half of the calls from one service to another fail while all nodes are up. If the call is optional, requests succeed without it, and may even get faster.
     fix: Check the call's timeout and the capacity of the called service. To fail the run, add a threshold such as `calls.web.recs.errors < 1%`.
+  unverified-event:
+    title: A run cannot rule out the harm of an event
+    verdict_effect: prevents_pass
+    requires: [load]
+    quotes_repeats: true
+    why: Real swarms can fail more requests than netsim when a partition heals between the members of a replica set or during an update, and when dockerd restarts on several managers in turn.
+    fix: Test the event on a real swarm, or ignore this finding.
   upstream-never-called:
     title: A proxy's upstream gets no requests
     verdict_effect: prevents_pass
@@ -706,7 +727,7 @@ limit:
     verdict_effect: fails
     requires: [nodes]
     why: Each container keeps a neighbor (ARP) entry for each peer that it talks to, and a node for each remote container on its overlays. All network namespaces of a node share one table, and the kernel cannot add entries beyond gc_thresh3.
-    fix: Raise net.ipv4.neigh.default.gc_thresh3, or attach fewer tasks to the network.
+    fix: Raise net.ipv4.neigh.default.gc_thresh3, and net.ipv6.neigh.default.gc_thresh3 for IPv6, or attach fewer tasks to the network.
   nic.packets:
     title: NIC exceeds its packet rate
     verdict_effect: fails

@@ -34,7 +34,7 @@ def settle_effects(model: Model, findings: Sequence[Finding]) -> list[Finding]:
             settled.append(finding)
         elif _is_off_path(finding, unreached) or _is_ruled_out(model, finding, codes):
             settled.append(finding.with_effect("none"))
-        elif finding.verdict_effect == "fails" and finding.kind.group in ("stack", "scenario"):
+        elif finding.verdict_effect == "fails":
             settled.append(finding.model_copy(update={"severity": "error"}))
         else:
             settled.append(finding)

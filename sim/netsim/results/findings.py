@@ -20,7 +20,7 @@ from netsim.results.finding_effects import settle_effects
 from netsim.results.merged_findings import merge_findings
 from netsim.results.metrics.calls import find_failing_calls
 from netsim.results.metrics.run_metrics import RunMetrics
-from netsim.results.solved_findings import iter_unsolved_findings
+from netsim.results.unverified_events import find_unverified_events
 from netsim.scenario.assumptions import Unknown
 from netsim.scenario.call_graph import iter_clients
 from netsim.scenario.findings import Finding, get_finding_kind, load_finding_kinds, make_finding
@@ -31,6 +31,7 @@ from netsim.scenario.safety import (
 )
 from netsim.scenario.schema.external import GATEWAY_PRESETS
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.stack_checks import list_current_findings
 from netsim.scenario.unknowns import list_unknowns
 
 #: The sections of a scenario whose entries have names.
@@ -64,7 +65,7 @@ def collect_findings(
     """
     scenario = model.scenario
     unknowns = list_unknowns(scenario)
-    findings = [each for each in iter_unsolved_findings(scenario) if each.kind.applies(unknowns)]
+    findings = [each for each in list_current_findings(scenario) if each.kind.applies(unknowns)]
     if "nodes" not in unknowns:
         findings = [each for each in findings if not _is_ruled_out_by_nodes(model, each)]
     others = []
@@ -90,7 +91,9 @@ def collect_findings(
 def collect_run_findings(metrics: RunMetrics, warnings: Iterable[Message]) -> list[Finding]:
     """Return `collect_findings` for a result, including what only its runs have shown."""
     failing = find_failing_calls(metrics.model.scenario, metrics.records)
-    return collect_findings(metrics.measured_model, warnings, [*failing, *_iter_final(metrics)])
+    unverified = find_unverified_events(metrics.model, metrics.records[0])
+    measured = [*failing, *unverified, *_iter_final(metrics)]
+    return collect_findings(metrics.measured_model, warnings, measured)
 
 
 def _iter_final(metrics: RunMetrics) -> Iterator[Finding]:

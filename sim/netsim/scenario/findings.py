@@ -232,19 +232,6 @@ class Finding(BaseModel):
         weaker = max(self.verdict_effect, effect, key=get_args(VerdictEffect).index)
         return self.model_copy(update={"verdict_effect": weaker})
 
-    def drop_subjects(self, names: Collection[str]) -> Finding:
-        """Return a copy of an unmerged finding that is no longer about some of its subjects."""
-        # The messages name a service as its own file does, without the prefix of its stack.
-        written = zip(self.subjects, _list_subjects(self.detail), strict=True)
-        dropped = {text for name, text in written if name in names}
-        return self.model_copy(
-            update={
-                "subjects": tuple(name for name in self.subjects if name not in names),
-                "detail": _drop_names(self.detail, dropped),
-                "remedy": self.remedy and _drop_names(self.remedy, dropped),
-            }
-        )
-
     def list_places(self) -> list[Finding]:
         """Return one finding for each place that has this problem, without repeats."""
         subjects = _list_subjects(self.detail) if self._likes else self.subjects
@@ -309,8 +296,9 @@ class Finding(BaseModel):
     @property
     def stops_service(self) -> bool:
         """Whether the input shows that requests to its subjects fail, although they deploy."""
-        kind = self.kind
-        return self.severity == "error" and kind.verdict_effect == "fails" and kind.needs_requests
+        is_about_input = self.kind.group in ("stack", "scenario")
+        is_fatal = self.severity == "error" and self.kind.verdict_effect == "fails"
+        return is_about_input and is_fatal and self.code not in REJECTION_CODES
 
 
 def make_finding(
@@ -381,12 +369,6 @@ def _name_others(details: Sequence[Message]) -> list[Message]:
         return list(details)
     names = [each.params[key] for each in others]
     return [first, message("merged.services", services=names, nodes=1)]
-
-
-def _drop_names(text: Message, names: Collection[str]) -> Message:
-    lists = {key: value for key, value in text.params.items() if isinstance(value, tuple)}
-    left = {key: tuple(x for x in value if x not in names) for key, value in lists.items()}
-    return text.model_copy(update={"params": text.params | left})
 
 
 def _list_subjects(detail: Message) -> tuple[str, ...]:

@@ -55,6 +55,7 @@ from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.types import NAME_REGEX
 from netsim.scenario.server_timeouts import apply_server_timeouts, find_server_timeouts
 from netsim.scenario.software_presets import apply_presets
+from netsim.scenario.stack_checks import StackChecks
 from netsim.scenario.substituted import SubstitutedValues
 from netsim.scenario.target_names import resolve_loopback_targets, resolve_node_port_targets
 from netsim.scenario.text_files import decode_text
@@ -90,6 +91,10 @@ class IncludedStack(Protocol):
     @property
     def findings(self) -> tuple[Finding, ...]:
         """The findings about the stack files."""
+
+    @property
+    def checks(self) -> StackChecks:
+        """The checks behind those findings."""
 
     @property
     def upstreams(self) -> tuple[ConfiguredUpstream, ...]:
@@ -213,11 +218,12 @@ def parse_scenario(
     if stack is not None:
         uncalled = find_uncalled_upstreams(scenario, stack.upstreams)
         rules = [*stack.ignore_rules, *rules]
+        scenario._stack_checks = stack.checks.for_values_of(scenario)
         scenario._proxies_of_unknown_release = stack.proxies_of_unknown_release
         findings = [
             *find_missing_calls(scenario, stack.new_calls),
             *uncalled,
-            *stack.findings,
+            *stack.checks.update(scenario, stack.findings),
             *findings,
         ]
     scenario._ignore_rules = tuple(rules)

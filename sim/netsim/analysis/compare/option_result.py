@@ -36,6 +36,7 @@ class OptionEffect(AnalysisModel):
         added_stages: The stages that requests pass only with it.
         removed_stages: Those that they pass only without it.
         new_failures: The thresholds that fail only with it.
+        findings: The codes of the errors and warnings that only it has.
         failure_cause: Why most requests fail, if it has such thresholds.
         bottleneck: What limits its max load, if a search finds another limit than today's.
         lost_vips: The services with several tasks whose calls no VIP balances any longer.
@@ -54,6 +55,7 @@ class OptionEffect(AnalysisModel):
     added_stages: tuple[str, ...] = ()
     removed_stages: tuple[str, ...] = ()
     new_failures: tuple[str, ...] = ()
+    findings: tuple[str, ...] = ()
     failure_cause: Cause | None = None
     bottleneck: Cause | None = None
     lost_vips: tuple[str, ...] = ()

@@ -9,9 +9,11 @@ from functools import cached_property
 from statistics import fmean
 from typing import Any
 
+from netsim.analysis.compare.matching import Renames
 from netsim.analysis.compare.option_result import FailoverChange, OptionComparisonData, OptionEffect
 from netsim.analysis.compare.options import Plan, list_balanced_services, plan_option
 from netsim.analysis.compare.run_options import RunOptions
+from netsim.analysis.compare.summary_diff import list_new_findings
 from netsim.analysis.experiment.effort import get_effort
 from netsim.analysis.experiment.models import (
     describe_first_exceeded_hard_limit,
@@ -202,6 +204,7 @@ def _measure_effect(
         for check in variant.result.thresholds
         if check.status == "fail" and check.text not in failing
     )
+    added = list_new_findings(today.result, variant.result, Renames({}))
     causes = variant.result.summary.causes
     still_balanced = list_balanced_services(variant.model)
     return OptionEffect(
@@ -219,6 +222,7 @@ def _measure_effect(
         added_stages=_list_own_stages(after_s, before_s),
         removed_stages=_list_own_stages(before_s, after_s),
         new_failures=new_failures,
+        findings=tuple(dict.fromkeys(each.code for each in added)),
         failure_cause=causes[0] if causes and new_failures else None,
         bottleneck=None if is_calculated else _find_new_bottleneck(today, variant),
         lost_vips=tuple(x for x in list_balanced_services(today.model) if x not in still_balanced),

@@ -29,7 +29,7 @@ from netsim.results.schema.summary import Summary
 from netsim.results.schema.thresholds import Status, ThresholdResult, combine_statuses
 from netsim.results.thresholds.baseline import BaselineAndCurrentSamples
 from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
-from netsim.results.thresholds.judge import judge, judge_recovery, select_reported
+from netsim.results.thresholds.judge import judge, judge_max_load, judge_recovery, select_reported
 from netsim.results.thresholds.verdict import build_condition_verdict, build_verdict
 from netsim.scenario.key_paths import parse_key_path
 from netsim.scenario.problems import ScenarioError
@@ -189,6 +189,8 @@ def list_reported_checks(
         if combine_statuses([*statuses, check.status]) != combine_statuses(statuses):
             reported.append(check)
             statuses.append(check.status)
+    if combine_statuses(statuses) == "pass":
+        reported += judge_max_load(original.experiment.system, matrix)
     return reported
 
 

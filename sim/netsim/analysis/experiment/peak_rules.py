@@ -31,7 +31,9 @@ def choose_peak_base(base: Experiment, original: Evidence, rule: StoppingRule) -
     is_judged = system.has_implicit_thresholds and not system.is_load_assumed
     if not (original.metrics and is_judged and list_request_workloads(system)):
         return None
-    if base.is_constant and not (rule.may_extend and _may_fail_later(original)):
+    # A given number of runs may leave a verdict undecided, but a pass needs every check.
+    is_settled = not rule.may_extend and original.status != "pass"
+    if base.is_constant and (is_settled or not _may_fail_later(original)):
         return None
     if not _is_prepared_by_operations(system):
         return base

@@ -291,6 +291,8 @@ class Fixer:
         """Return the keys of the assumed sizes and CPU times that a change rests on."""
         if goal.kind == "update" and change.cost == "free":
             return ()  # It rests on the guessed facts, whose alternatives are simulated.
+        if goal.kind in ("restarts", "one_copy", "network"):
+            return ()  # Nothing is simulated for it.
         owners = {path[:2] for path in change.values_by_key_path}
         return tuple(
             format_key_path(each.path)

@@ -11,11 +11,11 @@ from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
 from netsim.importers.stack.assumption_summary import summarize_assumptions
 from netsim.importers.stack.call_graph import CONFIDENCE_EXPLICIT, StackCall, infer_calls
+from netsim.importers.stack.changed_stack import StackChecker, read_written_settings
 from netsim.importers.stack.container_facts import iter_container_guesses
 from netsim.importers.stack.entry_points import describe_request_path
 from netsim.importers.stack.finding_log import FindingLog
 from netsim.importers.stack.interpolation import parse_env_file
-from netsim.importers.stack.lint import collect_findings
 from netsim.importers.stack.loader import Stack, parse_stack
 from netsim.importers.stack.normalize import (
     get_list_items,
@@ -41,6 +41,7 @@ from netsim.scenario.problems import (
     format_yaml_value,
 )
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.stack_checks import StackChecks
 from netsim.scenario.substituted import SubstitutedValues
 from netsim.scenario.text_files import raise_scenario_error, read_text
 from netsim.scenario.upstreams import ConfiguredUpstream
@@ -66,6 +67,7 @@ class IncludedStackMetadata:
         upstreams: The servers in the configuration of the proxies.
         proxies_of_unknown_release: Those whose calls depend on a release that is not named.
         new_calls: The calls that the scenario seems not to know of.
+        checks: The checks behind `findings`, for other values than those of the files.
     """
 
     text: str = ""
@@ -78,6 +80,7 @@ class IncludedStackMetadata:
     upstreams: tuple[ConfiguredUpstream, ...] = ()
     proxies_of_unknown_release: tuple[str, ...] = ()
     new_calls: tuple[ConfiguredUpstream, ...] = ()
+    checks: StackChecks = field(default_factory=StackChecks)
 
     def update_assumptions(
         self, tree: YamlNode, assumptions: Sequence[Assumption]
@@ -133,6 +136,7 @@ def merge_stack_into_scenario(
     findings = FindingLog(stack.findings)
     translator = StackTranslator(stack, findings)
     services = translator.translate_services()
+    written = read_written_settings(services)
     networks = translator.translate_networks()
     guesses: tuple[Guess, ...] = ()
     for name, service in stack.services.items():
@@ -165,7 +169,9 @@ def merge_stack_into_scenario(
             findings.add("service-not-in-stack", entry.location, detail, fix)
     all_rules = [*stack.ignore_rules, *read_ignore_rules(tree)[0]]
     calls = infer_calls(stack)
-    summary = tuple(collect_findings(replace(stack, ignore_rules=all_rules), calls, findings))
+    checked = replace(stack, ignore_rules=all_rules)
+    checker = StackChecker(checked, calls, findings, translator.names, written)
+    summary = checker.as_written
     auxiliary = [translator.names[name] for name in find_auxiliary_services(stack, calls)]
     rules = list(stack.ignore_rules)
     # A scenario file has its own workloads, which can call any service.
@@ -186,6 +192,7 @@ def merge_stack_into_scenario(
         ()
         if is_generated
         else tuple(_iter_new_calls(stack, calls, translator.names, text, own_services)),
+        checks=StackChecks(checker, checker.as_written),
     )
 
 

@@ -36,6 +36,7 @@ from netsim.importers.stack.lint_downtime import (
     find_pinned_services,
     find_restart_windows,
     find_rolling_update_downtime,
+    find_services_without_replicas,
     find_single_replica_services,
     find_slow_starts_without_start_period,
     find_updates_that_need_a_spare_node,
@@ -88,7 +89,7 @@ from netsim.scenario.findings import (
 from netsim.scenario.ignore_rules import IgnoreRule, drop_ignored_findings
 from netsim.scenario.programs import DATA_STORE_ROLES, MONITORING_ROLES
 
-_FINDINGS_SOLVED_BY_REPLICATION = (
+FINDINGS_SOLVED_BY_REPLICATION = (
     "single-replica",
     "update-downtime",
     "unreplicated-data",
@@ -106,6 +107,7 @@ _FINDINGS_ABOUT_DOWNTIME = (
     "local-image",
     "restart-window",
 )
+_EMBEDDED_RESOLVER_ADDRESS = "127.0.0.11"
 #: Roles whose ports should not be reachable from outside the swarm.
 _INTERNAL_ONLY_SERVICE_ROLES = ("database", "cache", "queue", "search", "docker")
 #: The same for tools, which may have a login, and whose ports put no data at risk.
@@ -185,7 +187,7 @@ def lint_stack(stack: Stack, calls: Sequence[StackCall]) -> list[Finding]:
     peers += [
         n for n, each in stack.services.items() if classify_storage(stack, each) == "replicated"
     ]
-    rules = [IgnoreRule(code, name) for name in peers for code in _FINDINGS_SOLVED_BY_REPLICATION]
+    rules = [IgnoreRule(code, name) for name in peers for code in FINDINGS_SOLVED_BY_REPLICATION]
     stack = replace(stack, ignore_rules=[*stack.ignore_rules, *rules])
     tree = build_call_tree(stack, calls, ())
     reached = tree.calls
@@ -205,8 +207,13 @@ def lint_stack(stack: Stack, calls: Sequence[StackCall]) -> list[Finding]:
         *find_loopback_upstreams(stack),
         *_find_stores_at_loopback(stack),
         *_find_builds_without_image(stack),
-        *_find_unmet_constraints(stack),
+        # An import sends no calls to a service that cannot run, so only the stack shows its path.
+        *(
+            each.with_effect("none") if set(each.subjects) <= set(idle) else each
+            for each in _find_unmet_constraints(stack)
+        ),
         *_find_unreachable_callees(stack, calls),
+        *find_services_without_replicas(stack, calls),
         *find_databases_without_volumes(stack),
         *find_replicas_with_conflicting_data(stack),
         *find_data_on_node_local_disks(stack),
@@ -221,6 +228,7 @@ def lint_stack(stack: Stack, calls: Sequence[StackCall]) -> list[Finding]:
         *find_local_images(stack),
         *find_rolling_update_downtime(stack),
         *find_single_replica_services(stack),
+        *_find_dns_loops(stack),
         *_find_exposed_ports(stack),
         *_find_swarm_api_clients_on_workers(stack),
         *find_relative_bind_mounts(stack),
@@ -329,9 +337,8 @@ def _rate_lost_call(stack: Stack, calls: Sequence[StackCall], call: StackCall) -
     Services often share one list of variables, so an address alone does not prove a call. That of a
     database does if no other service can reach the database.
     """
-    if call.kind == "background" or call.to in find_auxiliary_services(stack, calls):
-        return "none"
-    if not stack.services[call.to].has_tasks:
+    is_awaited = call.kind != "background" and stack.services[call.to].has_tasks
+    if not is_awaited or call.to in find_auxiliary_services(stack, calls):
         return "none"
     is_only_user = not any(
         each.to == call.to and each.kind != "background"
@@ -359,6 +366,18 @@ def _may_be_for_browsers(stack: Stack, call: StackCall) -> bool:
         if path == call.file and re.search(r"https?://", line):
             return True
     return False
+
+
+def _find_dns_loops(stack: Stack) -> Iterator[Finding]:
+    """Find services that name Docker's resolver as the server to which it forwards."""
+    for service in stack.list_services_to_check("dns-loop"):
+        setting = service.get_yaml_node_at_path("dns")
+        if setting is None:
+            continue
+        for _, node in setting.iter_leaves():
+            if node.value == _EMBEDDED_RESOLVER_ADDRESS:
+                detail = message("scenario.dns_loop", service=service.name)
+                yield make_finding("dns-loop", node, detail)
 
 
 def _find_exposed_ports(stack: Stack) -> Iterator[Finding]:

@@ -9,13 +9,16 @@ from functools import partial
 from netsim.core.messages import message
 from netsim.core.units import parse_duration
 from netsim.importers.repository.links import is_official_image
+from netsim.importers.stack.call_graph import CONFIDENCE_EXPLICIT, StackCall
 from netsim.importers.stack.conventions import (
     is_singleton,
+    list_web_ports,
 )
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.needs import NeedFinder
 from netsim.importers.stack.programs import (
     identify_service,
+    infer_service_role,
 )
 from netsim.importers.stack.service import (
     StackService,
@@ -29,6 +32,7 @@ from netsim.scenario.findings import (
     Finding,
     make_finding,
 )
+from netsim.scenario.programs import DATA_STORE_ROLES
 from netsim.scenario.safety import NODE_BOUND_STORAGE
 from netsim.scenario.schema.lifecycle import RestartPolicy
 
@@ -245,3 +249,26 @@ def find_single_replica_services(stack: Stack) -> Iterator[Finding]:
     detail = message("stack.single_replica", services=[item.name for item in single_replica])
     fix = message("stack_fix.add_replicas", **_group_names_by_obstacle(stack, single_replica))
     yield make_finding("single-replica", single_replica[0].location, detail, fix)
+
+
+def find_services_without_replicas(stack: Stack, calls: Sequence[StackCall]) -> Iterator[Finding]:
+    """Find the sites and the data stores of applications that have `replicas: 0`."""
+    for name, service in stack.services.items():
+        if service.has_tasks:
+            continue
+        place = service.get_yaml_node_at_path("deploy", "replicas") or service.location
+        role = infer_service_role(service)
+        callers = [
+            each.source
+            for each in calls
+            if (each.to, each.kind, each.confidence) == (name, "request", CONFIDENCE_EXPLICIT)
+            if stack.services[each.source].has_tasks
+        ]
+        if callers and role in DATA_STORE_ROLES:
+            detail = message("scenario.no_replicas", services=callers, callee=name)
+            finding = make_finding("no-replicas", place, detail)
+            yield finding if role == "database" else finding.with_effect("prevents_pass")
+        elif role in ("app", "proxy") and list_web_ports(service):
+            # It may be turned off on purpose. Requests that are sent to it fail in the runs.
+            detail = message("scenario.nothing_serves", service=name)
+            yield make_finding("no-replicas", place, detail).with_effect("none")

@@ -48,6 +48,8 @@ from netsim.scenario.programs import (
 )
 
 DOCKER_SOCKET_PATH = "/var/run/docker.sock"
+#: Options with which a program joins a cluster, such as Consul's `-retry-join`.
+_JOIN_OPTION_PATTERN = re.compile(r"(?<!\S)--?(retry-join|join|seeds|initial-cluster)(?![\w-])")
 #: Names of variables that list the members of a cluster.
 _CLUSTER_MEMBERS_VARIABLE_PATTERN = re.compile(
     r"HOSTS|SEED|JOIN|PEER|NODES|CLUSTER|DISCOVERY|MEMBER|SERVERS|VOTERS|MASTER|PRIMARY|REPLICA",
@@ -261,17 +263,21 @@ def find_replicas_with_conflicting_data(stack: Stack) -> Iterator[Finding]:
         finding = make_finding("unreplicated-data", node, detail, fix)
         if not identify_service(service).has_data:
             # Nothing is lost, but requests get other answers.
-            finding = finding.with_harm(HarmLevel.LASTING_OUTAGE).with_effect("none")
-        yield finding
+            finding = finding.with_harm(HarmLevel.LASTING_OUTAGE)
+        # The simulation lets the copies of a store share its work, and its data.
+        yield finding if store else finding.with_effect("none")
 
 
 def _has_clustered_replicas(stack: Stack, service: StackService) -> bool:
     """Return whether a service's replicas appear to form a cluster.
 
-    The evidence is a setting that names a primary, or the service's own name in its command or in a
-    list of members. A variable that another program gets too is an address for clients.
+    The evidence is a setting that names a primary, an option to join others, or the service's own
+    name in its command or in a list of members. A variable that another program gets too is an
+    address for clients.
     """
     if "primary" in read_service_options(service).values:
+        return True
+    if _JOIN_OPTION_PATTERN.search(service.command_text):
         return True
     shared = {
         (key, str(node.value))

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator
+from typing import get_args
 
 from netsim.core.harm_levels import HarmLevel
 from netsim.core.messages import message
 from netsim.importers.stack.loader import Stack
-from netsim.importers.stack.programs import identify_service
+from netsim.importers.stack.programs import identify_service, infer_service_role
 from netsim.importers.stack.routing_labels import (
     get_routing_labels,
     has_default_network,
+    has_file_provider,
     has_only_docker_provider,
 )
 from netsim.importers.stack.service import (
@@ -19,6 +21,7 @@ from netsim.importers.stack.service import (
 )
 from netsim.scenario.findings import (
     Finding,
+    VerdictEffect,
     make_finding,
 )
 
@@ -37,12 +40,17 @@ def find_unseen_traefik_labels(stack: Stack) -> Iterator[Finding]:
             is_unrouted = _has_router(labels) and not _has_router(seen)
             code = "traefik-labels" if is_unrouted else "ignored-setting"
             finding = make_finding(code, unseen[0], detail, fix)
-            # A Traefik of another stack may have the docker provider, which reads these labels.
-            yield finding if _has_own_traefik(stack) else finding.with_effect("prevents_pass")
+            yield finding.with_effect(_rate_lost_route(stack, service))
 
 
-def _has_own_traefik(stack: Stack) -> bool:
-    return any(identify_service(each).product == "traefik" for each in stack.services.values())
+def _rate_lost_route(stack: Stack, service: StackService) -> VerdictEffect:
+    """Return how certain it is that users cannot reach a service whose route Traefik misses."""
+    if infer_service_role(service) not in ("app", "proxy"):
+        return "none"  # The route leads to a console, such as that of a broker.
+    proxies = [x for x in stack.services.values() if identify_service(x).product == "traefik"]
+    # A Traefik of another stack may read these labels, and a file may have the route too.
+    may_be_routed = not proxies or any(map(has_file_provider, proxies))
+    return "prevents_pass" if may_be_routed or service.ports else "fails"
 
 
 def _describe_docker_provider(stack: Stack, traefik: StackService) -> Finding:
@@ -59,7 +67,9 @@ def _describe_docker_provider(stack: Stack, traefik: StackService) -> Finding:
         return finding.with_effect("prevents_pass")
     detail = message("stack.traefik_unread_labels", service=traefik.name, routed=routed)
     finding = make_finding("traefik-local-tasks", traefik.location, detail)
-    return finding.with_harm(HarmLevel.CANNOT_SERVE)
+    effects = [_rate_lost_route(stack, stack.services[name]) for name in routed]
+    worst = min(effects, key=get_args(VerdictEffect).index)
+    return finding.with_harm(HarmLevel.CANNOT_SERVE).with_effect(worst)
 
 
 def _has_router(labels: Collection[str]) -> bool:

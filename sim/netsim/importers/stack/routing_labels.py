@@ -24,6 +24,12 @@ def has_only_docker_provider(service: StackService) -> bool:
     return "docker" in providers and "swarm" not in providers and "docker.swarmmode" not in names
 
 
+def has_file_provider(traefik: StackService) -> bool:
+    """Return whether a Traefik also reads routes from files."""
+    options = read_static_options(open_proxy_source("traefik", traefik))
+    return any(each.name.startswith("providers.file") for each in options)
+
+
 def has_default_network(stack: Stack) -> bool:
     """Return whether a Traefik proxy in the stack sets a default network for reaching services."""
     proxies = (e for e in stack.services.values() if identify_service(e).product == "traefik")

@@ -122,7 +122,9 @@ host_mode: publish the ports of {{ service }} in host mode
 host_network: put {{ names | listed(limit=3) }} on the host network
 newer_kernel: upgrade the {{ names | listed(limit=3) }} nodes to Linux {{ version }} or later
 jumbo_frames: set an MTU of {{ nic_mtu }} on the NICs of all nodes, and of {{ mtu }} on network {{ network }}
-restart_policy: let Swarm replace the tasks of {{ service }} any number of times
+restart_policy: >-
+  let Swarm replace the tasks of {{ service }}
+  {{ "however they end" if key is defined and key == "condition" else "any number of times" }}
 replicas_per_node: allow {{ new }} replicas of {{ service }} per node instead of {{ old }}
 cpu_reservation: lower the CPU reservation of {{ service }} from {{ old | number }} to {{ new | number }}
 standby: add a standby for {{ service }} on another node, with automatic failover

@@ -75,4 +75,7 @@ near_cpu_baseline: >-
 whole_input: the simulation has the whole input
 no_doubt: no finding casts doubt on the requests
 settle_doubt: >-
-  Correct that, or add "x-netsim: {ignore: [{{ finding }}]}" if it is intended.
+  To accept that, add "x-netsim: {ignore: [{{ finding }}]}".
+within_max_load: the load is within the max load
+above_max_load: >-
+  these runs pass, but the search for the max load ends at {{ factor | percent }} of this load or less; use a longer duration

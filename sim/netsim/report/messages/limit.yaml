@@ -240,7 +240,9 @@ fix_arp: Raise net.core.netdev_max_backlog, or split the network into smaller on
 shared_neighbors: >-
   The containers on {{ node }} need {{ used | plural("neighbor entry", "neighbor entries") }}, one for each
   peer of each container. All network namespaces share one table, which has room for {{ max | number }}.
-fix_shared_neighbors: Raise net.ipv4.neigh.default.gc_thresh3 on the node, or spread the containers over more nodes.
+fix_shared_neighbors: >-
+  Raise net.ipv4.neigh.default.gc_thresh3 on the node, and net.ipv6.neigh.default.gc_thresh3 if it uses IPv6, or spread the
+  containers over more nodes.
 neighbors: >-
   {{ node }} needs {{ used | plural("neighbor entry", "neighbor entries") }} for network
   {{ network }} and has room for {{ max | number }}.

@@ -66,3 +66,8 @@ fix_missing_call: >-
   Run the same `netsim import` command again, or add {to: {{ callee }}} to the calls of {{ caller }}. If its
   requests make no such call, ignore the finding stale-scenario.
 removed_service: "{{ name }} is no longer in the stack, but the scenario still has it."
+dns_loop: >-
+  {{ service }} names Docker's own resolver as its DNS server, so each lookup of an external name or of a service that is
+  down goes round in a loop.
+no_replicas: "{{ callee }} has no replicas, so it serves no call of {{ services | listed(limit=3) }}."
+nothing_serves: "{{ service }} has no replicas, so nothing serves its published port."

@@ -149,8 +149,11 @@ def _describe_verdict(report: CheckData) -> tuple[str, str]:
         return "FAIL", f"{join_with_conjunction(services)} cannot serve requests (exit code 3)."
     if not report.valid:
         return "FAIL", "docker stack deploy would reject this stack (exit code 3)."
+    if hard := [each for each in report.exceeded if each.status == "exceeded"]:
+        return "FAIL", f"{format_count(len(hard), 'hard limit')} exceeded (exit code 4)."
     if report.exceeded:
-        return "FAIL", f"{format_count(len(report.exceeded), 'hard limit')} exceeded (exit code 4)."
+        names = join_with_conjunction(dict.fromkeys(each.id for each in report.exceeded))
+        return "FAIL", f"A limit is exceeded: {names} (exit code 4)."
     counts = Counter(finding.severity for finding in report.findings)
     suffix = "".join(
         f" {format_count(counts[name], name)}." for name in ("error", "warning") if counts[name]

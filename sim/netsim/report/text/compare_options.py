@@ -24,6 +24,7 @@ from netsim.report.text.page import FormattedTable, format_command_output, forma
 from netsim.report.text.sweep_answer import name_metric
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import Summary
+from netsim.scenario.findings import get_finding_kind
 
 #: The table of stages leaves out smaller shares of today's network CPU.
 _MIN_STAGE_SHARE = 0.005
@@ -63,13 +64,18 @@ def describe_header(comparison: OptionComparisonData) -> str:
 
 
 def describe_verdict(comparison: OptionComparisonData) -> tuple[str, str]:
-    """Return DONE, and which options fail a threshold or cannot apply."""
+    """Return DONE, and which options fail a threshold, add a finding or cannot apply."""
     if comparison.missing_parts:
         return INCOMPLETE, describe_missing_parts(comparison.missing_parts)
     sentences = [
         f"{option.name} fails {join_with_conjunction(option.new_failures, limit=2)}."
         for option in comparison.options
         if option.new_failures
+    ]
+    sentences += [
+        f"{option.name} adds {join_with_conjunction(option.findings, limit=2)}."
+        for option in comparison.options
+        if option.findings
     ]
     if not sentences and _list_applied(comparison):
         sentences.append("No option makes a threshold fail.")
@@ -162,6 +168,9 @@ def _explain_harm(option: OptionEffect) -> list[str]:
     if option.lost_vips:
         services = join_with_conjunction(option.lost_vips, limit=3)
         sentences.append(f"no VIP balances the calls to {services}, so each client picks a task.")
+    sentences += [
+        f"netsim check reports {code}: {get_finding_kind(code).title}." for code in option.findings
+    ]
     if option.failure_cause:
         sentences.append(f"requests fail because {render(option.failure_cause.message)}.")
     if option.bottleneck:

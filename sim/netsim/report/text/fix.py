@@ -33,7 +33,7 @@ from netsim.report.presentation.phrases import drop_period, to_sentence
 from netsim.report.text.layout import format_diff, format_section, format_table, wrap
 from netsim.report.text.page import format_command_output, format_notes, replace_node_names
 from netsim.results.schema.thresholds import ThresholdResult
-from netsim.scenario.findings import FINDING_WILL_NOT_DEPLOY
+from netsim.scenario.findings import REJECTION_CODES
 
 MAX_MATRIX_ROWS_SHOWN = 6
 _DETAIL_INDENT = " " * 7
@@ -255,8 +255,7 @@ def _describe_verdict(fix: FixData) -> tuple[str, str]:
     required = [each for each in fix.goals if each.is_required]
     met = sum(each.after.status == "pass" for each in required)
     how = "with the patch" if fix.changes else "without any change"
-    is_partial = fix.status == "fail" and met and fix.changes
-    if any(each.cause == FINDING_WILL_NOT_DEPLOY for each in fix.problems):
+    is_rejected = any(each.cause in REJECTION_CODES for each in fix.problems)
+    if is_rejected and fix.status == "fail":
         return "FAIL", "Docker rejects these files, even with the patch: netsim check says why."
-    word = "PARTIAL" if is_partial else fix.status.upper()
-    return word, f"{met} of {format_count(len(required), 'goal')} met {how}."
+    return fix.status.upper(), f"{met} of {format_count(len(required), 'goal')} met {how}."

@@ -37,6 +37,7 @@ from netsim.results.thresholds.saturation import judge_capacity, judge_cpu_credi
 from netsim.results.thresholds.verdict import (
     build_condition_verdict,
 )
+from netsim.results.unverified_events import find_unverified_events
 from netsim.scenario.open_load import split_endpoints_by_load
 from netsim.scenario.schema.root import Scenario
 
@@ -51,7 +52,8 @@ def evaluate_implicit_thresholds(metrics: RunMetrics) -> list[ThresholdResult]:
     if not scenario.has_implicit_thresholds:
         return []
     warnings = (warning for record in metrics.records for warning in record.warnings)
-    findings = collect_findings(metrics.measured_model, warnings)
+    unverified = find_unverified_events(metrics.model, metrics.records[0])
+    findings = collect_findings(metrics.measured_model, warnings, unverified)
     of_findings = list(judge_findings(findings))
     verdicts: list[ThresholdResult] = []
     if scenario.is_load_assumed:

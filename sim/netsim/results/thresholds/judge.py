@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from netsim.core.messages import message
 from netsim.results.metrics.run_metrics import RunMetrics
+from netsim.results.schema.summary import Summary
 from netsim.results.schema.thresholds import ThresholdResult, combine_statuses
 from netsim.results.thresholds import work_kinds
 from netsim.results.thresholds.baseline import BaselineAndCurrentSamples
@@ -12,6 +14,8 @@ from netsim.results.thresholds.evaluate import evaluate_thresholds
 from netsim.results.thresholds.hazards import flag_hazards
 from netsim.results.thresholds.implicit import evaluate_implicit_thresholds
 from netsim.results.thresholds.policies import flag_approximated_policies
+from netsim.results.thresholds.verdict import build_condition_verdict
+from netsim.scenario.schema.root import Scenario
 
 #: The implicit thresholds that find what the others miss, and otherwise repeat their failure.
 _SECONDARY_CHECKS = ("capacity", "health", "reachability", "calibration")
@@ -44,6 +48,24 @@ def judge_recovery(metrics: RunMetrics) -> list[ThresholdResult]:
         return []
     checks = (check for kind in work_kinds.KINDS for check in kind.list_default_checks(metrics))
     return flag_approximated_policies(metrics, [x for x in checks if x.kind == "recovery"])
+
+
+def judge_max_load(scenario: Scenario, summary: Summary) -> list[ThresholdResult]:
+    """Return an inconclusive check if the load is above the whole range of the max load.
+
+    The max load is that of the swarm before any operation, so it says nothing about a scaled one.
+    """
+    if summary.capacity is None:
+        return []
+    factor = summary.capacity.factor
+    highest = factor.value if factor.high is None else factor.high
+    is_judged = scenario.has_implicit_thresholds and not scenario.is_load_assumed
+    is_resized = any(each.scale or each.update for each in scenario.operations)
+    if highest is None or highest >= 1 or is_resized or not is_judged:
+        return []
+    condition = message("implicit.within_max_load")
+    reason = message("implicit.above_max_load", factor=highest)
+    return [build_condition_verdict("peak", "max_load", condition, reason, "inconclusive")]
 
 
 def select_reported(verdicts: Sequence[ThresholdResult]) -> list[ThresholdResult]:

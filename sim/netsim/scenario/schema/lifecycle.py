@@ -213,7 +213,8 @@ class Image(SchemaModel):
         Effect.TIMED,
         default=None,
         description="Time from container start until the process exits with an error, without "
-        "ever serving a request. Use it in an `update` to simulate a broken release.",
+        "ever serving a request. Use it in an `update` to simulate a broken release. For one "
+        "that serves and then exits, use `job_duration`.",
     )
     shutdown_time: ShutdownTimePs | None = declare_key(
         Effect.STEADY,

@@ -52,6 +52,7 @@ from netsim.scenario.schema.types import (
     make_schema_error,
     wrap_in_list,
 )
+from netsim.scenario.stack_checks import StackChecks
 from netsim.scenario.yaml_tree import YamlNode
 
 
@@ -298,6 +299,7 @@ class Scenario(SchemaModel):
     _ignore_rules: tuple[IgnoreRule, ...] = PrivateAttr(default=())
     _ignores_limits: bool = PrivateAttr(default=False)
     _findings: tuple[Finding, ...] = PrivateAttr(default=())
+    _stack_checks: StackChecks = PrivateAttr(default=StackChecks())
     _assumptions: tuple[Assumption, ...] = PrivateAttr(default=())
     #: The `MeasurementFit` that was applied, if the scenario was checked against measurements.
     _measurement_fit: Any = PrivateAttr(default=None)

@@ -124,7 +124,7 @@ def propose_unlimited_restarts(scenario: Scenario, where: str) -> Iterator[Scena
             values["condition"] = "any"
         for key, new in values.items():
             path = ("services", where, "restart_policy", key)
-            step = message("change.restart_policy", service=where)
+            step = message("change.restart_policy", service=where, key=key)
             yield ScenarioChange.from_keys_and_value([path], new, step)
 
 
