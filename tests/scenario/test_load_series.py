@@ -134,3 +134,8 @@ def test_line_without_a_first_sample_does_not_replace_the_header(missing, tmp_pa
     rate = load_rate("day.csv", f"time,requests_per_minute\n0,{missing}\n5,600\n", tmp_path)
 
     assert rate.points == ((0, 10),)
+
+
+@pytest.mark.parametrize("text", ["time,rpm\n0,6.0E+02\n", "time,rpm\n[s],[-]\n0,600\n"])
+def test_header_keeps_its_unit_above_an_exponent_or_a_second_line(text, tmp_path: Path) -> None:
+    assert load_rate("day.csv", text, tmp_path).points == ((0, 10),)

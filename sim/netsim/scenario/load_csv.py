@@ -21,6 +21,7 @@ _MAX_UNIX_TIME_S = 1e11
 #: A spreadsheet counts days from 1900. These are the years 2000 to 2064.
 _SPREADSHEET_DAYS = range(36_526, 60_000)
 _TIME_OF_DAY_PATTERN = re.compile(r"(\d{1,2}):(\d\d)(?::(\d\d(?:\.\d+)?))?")
+_RATE_PATTERN = re.compile(r"[+-]?\.?\d[\d.,]*([eE][+-]?\d+)?( ?(req)?/\w+)?")
 _RATE_NAME_PATTERN = re.compile(r"req|rate|[rq]p[sm]|load|throughput|traffic|hits", re.IGNORECASE)
 _OTHER_NAME_PATTERN = re.compile(r"err|fail|5xx|4xx|latency|duration|bytes|cpu", re.IGNORECASE)
 _TIME_NAME_PATTERN = re.compile(r"(time|hour|minute|day|date)s?", re.IGNORECASE)
@@ -48,7 +49,8 @@ def parse_load_csv(text: str, file: str, column: str | None = None) -> Iterator[
         found = f'"{shorten_text(",".join(row.cells))}" on line {row.line} of {file}'
         raise UnitError("BAD_VALUE", expected, found=found)
 
-    header, rows = _split_off_header(_read_rows(text, file))
+    headers, rows = _split_off_headers(_read_rows(text, file))
+    header = headers[-1] if headers else None
     if not rows:
         raise UnitError("BAD_VALUE", "lines with a time and a rate", found=f"none in {file}")
     names = header.cells if header else []
@@ -57,7 +59,9 @@ def parse_load_csv(text: str, file: str, column: str | None = None) -> Iterator[
         refuse(index, header or rows[0])
     if expected := _check_time_unit(names, rows):
         refuse(expected, rows[0])
-    unit_per_s = parse_rate_unit_per_s(_get_cell(names, index))
+    # A header can have two lines, of which either has the unit.
+    title = " ".join(_get_cell(each.cells, index) for each in headers[-2:])
+    unit_per_s = parse_rate_unit_per_s(title) or parse_rate_unit_per_s(_get_cell(names, index))
     start = next((n for n, row in enumerate(rows) if _has_value(row, index)), 0)
     rows = rows[start:]
     # A fraction of three digits is a thousands separator, unless another line shows otherwise.
@@ -103,15 +107,15 @@ def _read_rows(text: str, file: str) -> list[_Row]:
     return [row for row in rows if any(row.cells)]
 
 
-def _split_off_header(rows: list[_Row]) -> tuple[_Row | None, list[_Row]]:
-    """Return the last row before the data, and the data. Any rows above are a title."""
+def _split_off_headers(rows: list[_Row]) -> tuple[list[_Row], list[_Row]]:
+    """Return the rows before the data, of which the last names the columns, and the data."""
     for index, row in enumerate(rows):
-        if any(re.fullmatch(r"-?\d[\d.,]*( ?(req)?/\w)?", cell) for cell in row.cells[1:]):
+        if any(map(_RATE_PATTERN.fullmatch, row.cells[1:])):
             start = index
             while start and _starts_with_time(rows[start - 1]):  # A line of data without a rate.
                 start -= 1
-            return rows[start - 1] if start else None, rows[start:]
-    return None, rows[1:]
+            return rows[:start], rows[start:]
+    return rows[:1], rows[1:]
 
 
 def _starts_with_time(row: _Row) -> bool:
