@@ -10,10 +10,10 @@ from pydantic import BaseModel
 
 from netsim.analysis.compare.matching import NAMED_SECTIONS, Renames
 from netsim.scenario.problems import PathTuple
-from netsim.scenario.profile_files import hash_profiles_by_group
 from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.unknowns import list_unknowns
+from netsim.simulation.runner.fingerprint import list_run_inputs
 
 #: The fields that name, describe or locate a scenario. Both sides get the same seed.
 _UNSIMULATED_FIELDS = ("name", "description", "stack", "seed", "assumed")
@@ -80,13 +80,10 @@ def _list_problems(scenario: Scenario, renames: Renames) -> set[tuple[object, ..
 
 
 def _list_sections(scenario: Scenario) -> list[Any]:
-    sections = [value for key, value in scenario if key not in _UNSIMULATED_FIELDS]
-    return [
-        *sections,
-        scenario.workloads,
-        list_unknowns(scenario),
-        hash_profiles_by_group(scenario),
-    ]
+    """Return what the run cache hashes, and what only the judgment of the runs depends on."""
+    inputs = list_run_inputs(scenario) | dict(scenario)
+    sections = [value for key, value in inputs.items() if key not in _UNSIMULATED_FIELDS]
+    return [*sections, list_unknowns(scenario)]
 
 
 def are_equivalent(old: Any, new: Any, renames: Renames) -> bool:
