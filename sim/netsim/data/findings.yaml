@@ -91,8 +91,15 @@ stack:
     needs_requests: true
     lacks_input: true
     quotes_repeats: true
-    why: A limit, a count or a part of the load could not be read, as when a variable is not set or lines of a log do not parse. What netsim simulates in its place may pass where your swarm fails, so the verdict is inconclusive.
+    why: A limit, a count, a call or a part of the load could not be read, as when a variable is not set, a Dockerfile is not confirmed or lines of a log do not parse. What netsim simulates in its place may pass where your swarm fails, so the verdict is inconclusive.
     fix: Supply the input, or state the value in a scenario or with `--set`.
+  cpu-without-requests:
+    title: No request reaches a service with --cpu
+    verdict_effect: prevents_pass
+    lacks_input: true
+    quotes_repeats: true
+    why: The option says that the service gets requests, so the simulation lacks a call, and the CPU time that it costs.
+    fix: Add the call, or leave out the option.
   stale-scenario:
     title: The scenario has fallen behind its stack
     verdict_effect: prevents_pass

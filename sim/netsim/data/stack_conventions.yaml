@@ -13,8 +13,8 @@ other_ports:
   media: [554, 1935, 3478, 5060, 5061, 5349, 8554]
   data_store: [1433, 1883, 3306, 4222, 5432, 5672, 6379, 6432, 8883, 9092, 11211, 27017]
   administration: [514, 1936, 2019, 2375, 2376, 8404, 9100, 9229, 9323, 9901, 10050, 10051, 15672]
-# The ports of an API that changes a gateway's routes, by image.
-admin_ports: {kong: [8001, 8002, 8444], kong-gateway: [8001, 8002, 8444], apisix: [9180], caddy: [2019], envoy: [9901]}
+# The ports of an API that changes a gateway's routes, or that reads logs without a login, by image.
+admin_ports: {kong: [8001, 8002, 8444], kong-gateway: [8001, 8002, 8444], apisix: [9180], caddy: [2019], envoy: [9901], kibana: [5601], loki: [3100]}
 
 # The volume that the official image of a database declares for its data. The first entry applies whose
 # `since` is not above the major release. `variable` moves the data, and the image can refuse a mount at
@@ -35,6 +35,12 @@ zone_latency:
   source: an estimate, for a round trip of 1 ms between the zones of one cloud region
   confidence: low
 
+# How often a request of an application may call a data store that its settings name.
+max_store_calls:
+  value: 30
+  source: an estimate, for a page that loads a list with one query for each entry
+  confidence: low
+
 # Regular expressions for whole words in the name of a service or an image.
 words:
   web: 'web\w*|\w*app|\w*api|front\w*|backend|server|site|www|ui|http'
@@ -48,6 +54,9 @@ words:
   asynchronous: 'smtp\w*|postfix|mail(hog|pit|dev|catcher|server)|metrics|telemetry|otel\w*|collector|jaeger|loki|monitor(ing)?|exporter|s?ftpd?'
   # A data store elects its leader with these, and does not ask them for each request.
   coordinator: '(cp-)?zookeeper|zk|etcd|consul|(clickhouse-)?keeper'
+  # A client reads its settings from these, or registers there, when it starts.
+  config_server: '(cloud[-_]?)?config(uration)?[-_]?(server|svr)|cloud[-_]?config|(spring|cloud)[-_]config'
+  registry: 'eureka\w*|nacos|service[-_]?(registry|discovery)|(discovery|registry|naming)[-_]?server'
   one_shot: 'migrat(e|ions?|or|er)|init(db)?|seed(er|s)?|setup|bootstrap|createbuckets?|collectstatic|flyway|liquibase|dbmate|mc'
   # A second copy would repeat their work, or take over their session.
   singleton: '(celery)?beat|scheduler?|cron\w*|ofelia|clock|(discord|telegram|tg|slack|cert)?bot|backups?|poller|watcher|sync|indexer'
@@ -69,6 +78,9 @@ patterns:
   seed_variable: '_seeds$|^discovery\.seed_hosts$'
   # Labels and variables for Traefik, caddy-docker-proxy, Docker Flow Proxy, nginx-proxy and Coolify.
   router: '^(traefik\.(?!tcp\.|udp\.).*(rule|port)|caddy(_\d+)?|com\.df\.service(path|domain).*|virtual_host|service_fqdn_\w+)$'
+  # The variables that hold the address of a configuration server, and of a service registry.
+  config_server_variable: 'spring[._](cloud[._]config|config[._]import)|config[._-]?server'
+  registry_variable: 'eureka|nacos|spring[._]cloud[._](consul|zookeeper)|^consul_'
   # Variables that a build hands to the browser.
   browser_variable: '^(vite|next_public|nuxt_public|react_app|vue_app|expo_public|public)_'
   address_variable: '_(url|uri|host|endpoint)$'

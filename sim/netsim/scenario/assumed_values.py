@@ -44,6 +44,8 @@ _CLIENT_PATTERNS = (
     ("services", "*", "calls", "*"),
     ("services", "*", "routes", "*", "calls", "*"),
 )
+#: The keys of a call whose default can be marked as a guess without being written.
+_GUESSED_CALL_DEFAULTS = {"count": 1, "optional": False}
 _CALL_SELECTOR_PATTERN = re.compile(r"\[to=([^\]]+)\]")
 
 
@@ -109,10 +111,26 @@ def read_assumed_values(
             texts = map(json.dumps if kind == "label" else str, (spec.value, *spec.alternatives))
             guesses.append(Guess(kind, (path,), tuple(texts)))
         else:
-            low, high = map(str, spec.range or (spec.value, spec.value))
-            assumed = Assumption(path, str(spec.value), low, high, spec.reason or "", spec.fitted)
+            value = json.dumps(spec.value) if isinstance(spec.value, bool) else str(spec.value)
+            low, high = map(str, spec.range or (value, value))
+            assumed = Assumption(path, value, low, high, spec.reason or "", spec.fitted)
             assumptions.append(assumed._replace(is_incomplete=spec.incomplete))
-    return AssumedValues(tuple(assumptions), tuple(guesses))
+    return AssumedValues(tuple(_fix_covered_counts(tree, assumptions)), tuple(guesses))
+
+
+def _fix_covered_counts(tree: YamlNode, assumptions: list[Assumption]) -> Iterator[Assumption]:
+    """Take the range from the number of calls to a callee whose time is estimated too.
+
+    The range of that time is for all the calls of a request, so both together would count twice.
+    """
+    estimated = {x.subject for x in assumptions if x.is_cpu_time or x.path[0] == "external"}
+    for path, members in tree.find_all("replica_sets", "*", "members"):
+        if any(leaf.value in estimated for _, leaf in members.iter_leaves()):
+            estimated.add(str(path[1]))
+    for each in assumptions:
+        target = tree.get_value(*each.path[:-1], "to") if each.is_call_count else None
+        is_covered = isinstance(target, str) and re.split("[:/]", target)[0] in estimated
+        yield each._replace(low=each.value, high=each.value) if is_covered else each
 
 
 def find_incomplete_values(tree: YamlNode, assumptions: Iterable[Assumption]) -> Iterator[Finding]:
@@ -255,7 +273,12 @@ def _is_in_use(tree: YamlNode, path: PathTuple, spec: AssumedSpec) -> bool:
     node = tree.find(path)
     if node is None and path[-1] == "share":
         return _has_default_share(tree, path)
-    if node is None or node.file.startswith("--"):
+    if node is None and path[-3:-2] == ("calls",) and path[-1] in _GUESSED_CALL_DEFAULTS:
+        call = tree.find(path[:-1])
+        is_default = spec.value == _GUESSED_CALL_DEFAULTS[str(path[-1])]
+        is_rate_given = path[-1] == "count" and _is_from_option(tree.find((*path[:-1], "share")))
+        return call is not None and is_default and not (_is_from_option(call) or is_rate_given)
+    if node is None or _is_from_option(node):
         return False
     actual = node.to_python()
     if numbers := parse_alike_quantities([actual, spec.value]):
@@ -263,10 +286,14 @@ def _is_in_use(tree: YamlNode, path: PathTuple, spec: AssumedSpec) -> bool:
     return bool(spec.value == (tuple(actual) if isinstance(actual, list) else actual))
 
 
+def _is_from_option(node: YamlNode | None) -> bool:
+    return node is not None and node.file.startswith("--")
+
+
 def _has_default_share(tree: YamlNode, path: PathTuple) -> bool:
     """Return whether nothing states a share. A last route without one gets a known remainder."""
     owner = tree.find(path[:-1])
-    if owner is None or owner.file.startswith("--"):
+    if owner is None or _is_from_option(owner):
         return False
     if path[-3] != "routes":
         return True

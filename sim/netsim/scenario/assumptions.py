@@ -56,6 +56,16 @@ class Assumption(NamedTuple):
         return self.path[-1] == "share"
 
     @property
+    def is_call_count(self) -> bool:
+        """Whether the value is how often a request makes a call."""
+        return self.path[2:3] == ("calls",) and self.path[4:] == ("count",)
+
+    @property
+    def is_fallback(self) -> bool:
+        """Whether the value says if a request goes on after a call has failed."""
+        return self.path[2:3] == ("calls",) and self.path[4:] == ("optional",)
+
+    @property
     def is_wait(self) -> bool:
         """Whether the value is the time for which a request of a service waits without a CPU."""
         return self.path[0] == "services" and self.path[2:4] == ("work", "io_wait")

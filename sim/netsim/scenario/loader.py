@@ -37,6 +37,7 @@ from netsim.scenario.load_factor import (
     scale_scenario_load,
 )
 from netsim.scenario.load_series import inline_csv_rates
+from netsim.scenario.missing_inputs import find_missing_inputs
 from netsim.scenario.named_files import check_named_files, iter_named_files
 from netsim.scenario.node_selectors import resolve_node_selectors
 from netsim.scenario.not_modeled import find_unmodeled_features
@@ -202,6 +203,7 @@ def parse_scenario(
     rules, findings = read_ignore_rules(tree)
     findings += [
         *find_incomplete_values(tree, assumptions),
+        *find_missing_inputs(scenario),
         *find_unmodeled_features(scenario),
         *find_delivery_risks(scenario),
         *scenario.findings,

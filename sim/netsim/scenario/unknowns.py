@@ -38,12 +38,14 @@ def is_assumed_external(scenario: Scenario, name: str) -> bool:
 def list_missing_options(scenario: Scenario) -> tuple[str, ...]:
     """Return the arguments of `netsim run` that state each unknown, with example values.
 
-    The examples are the same for every input, so that nobody takes them for estimates.
+    The nodes are those on which the stack fits. The other examples are the same for every input, so
+    that nobody takes them for estimates.
     """
     unknowns = list_unknowns(scenario)
     options: list[str] = []
     if "nodes" in unknowns and scenario.is_generated:
-        options += ["--nodes", "3x4"]
+        cores = max(each.cores for each in scenario.nodes.values())
+        options += ["--nodes", f"{len(scenario.node_names())}x{cores}"]
     elif "nodes" in unknowns:
         for each in filter(lambda each: each.is_node_count, scenario.assumptions):
             options += ["--set", f"{format_key_path(each.path)}={each.value}"]

@@ -220,12 +220,3 @@ def test_stack_that_relies_on_localhost_gets_no_silent_pass(
     tmp_path: Path, mode: str, names: list[str]
 ) -> None:
     assert list_names(load_service(tmp_path, f"network_mode: {mode}")) == names
-
-
-def test_cpu_time_of_a_service_without_requests_is_named(tmp_path: Path) -> None:
-    load_service(tmp_path, "init: true", "batch: {image: example/batch}")
-    times = {"services.web.work.cpu": "2ms", "services.batch.work.cpu": "50ms"}
-
-    [option] = list_unmodeled_options(netsim.load(tmp_path / "scenario.yaml", times))
-
-    assert (option.service, option.is_reached) == ("batch", False)

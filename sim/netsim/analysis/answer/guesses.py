@@ -1,4 +1,4 @@
-"""Step 1, continued: says how the verdict depends on the CPU times and shares that are guesses.
+"""Step 1, continued: says how the verdict depends on the CPU times and rates that are guesses.
 
 One given value does not make the others known. A pass names the points, within the ranges of the
 guesses, at which a resource would be full. A failure that other values would remove is no verdict.
@@ -16,6 +16,7 @@ from netsim.analysis.capacity.assumption_ranges import name_subject, predict_max
 from netsim.analysis.experiment.budget import Share
 from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.stopping import CHANGE
+from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration
@@ -37,7 +38,11 @@ MIN_RELIEF_RATIO = 1.1
 
 def _list_guesses(scenario: Scenario) -> list[Assumption]:
     ranged = (x for x in scenario.assumptions if x.low != x.high and not x.is_fitted)
-    return [each for each in ranged if each.is_cpu_time or each.is_share]
+    return [each for each in ranged if each.is_cpu_time or _is_rate(each)]
+
+
+def _is_rate(guess: Assumption) -> bool:
+    return guess.is_share or guess.is_call_count
 
 
 def _is_node_size(guess: Assumption) -> bool:
@@ -122,9 +127,11 @@ def _iter_conditions(
 ) -> Iterator[tuple[float, Message]]:
     """Yield each guess that can fill a resource, with the factor by which it must be too low."""
     usual = _calculate(scenario)
-    for guess in guesses:
-        variant = _vary(scenario, {guess: guess.high})
-        # A utilization is linear in a CPU time and in a share.
+    # The calls of several applications to one store add up.
+    counts = group_by_key((name_subject(scenario, x), x) for x in guesses if x.is_call_count)
+    for guess, *alike in [*([x] for x in guesses if not x.is_call_count), *counts.values()]:
+        variant = _vary(scenario, {each: each.high for each in (guess, *alike)})
+        # A utilization is linear in a CPU time, a share and a count.
         positions = [
             (1 - usual.get(name, 0.0)) / (utilization - usual.get(name, 0.0))
             for name, utilization in _calculate(variant).items()
@@ -133,16 +140,25 @@ def _iter_conditions(
         if not positions:
             continue
         name = name_subject(scenario, guess)
-        if guess.is_share:
-            value, high = (compute_service_rps(each)[name] for each in (scenario, variant))
+        if _is_rate(guess):
+            value, high = (_compute_rps(each, guess) for each in (scenario, variant))
         else:
             value, high = (parse_duration(each) / PS_PER_S for each in (guess.value, guess.high))
         limit = value + min(positions) * (high - value)
         yield (
             limit / value,
-            message("guess.below", service=name, limit=limit, is_rate=guess.is_share),
+            message("guess.below", service=name, limit=limit, is_rate=_is_rate(guess)),
         )
     yield from _iter_entry_conditions(scenario)
+
+
+def _compute_rps(scenario: Scenario, guess: Assumption) -> float:
+    """Return the rate of the service that a guess sends requests to, or of a call's services."""
+    rates = compute_service_rps(scenario)
+    if not guess.is_call_count:
+        return rates[name_subject(scenario, guess)]
+    call = scenario.services[guess.subject].calls[int(guess.path[3])]
+    return sum(rates.get(each.name, 0.0) for each in call.to.members)
 
 
 def _iter_entry_conditions(scenario: Scenario) -> Iterator[tuple[float, Message]]:
@@ -172,7 +188,10 @@ def _withdraw_guessed_failure(
     deciding = [each for each in guesses if MIN_RELIEF_RATIO * relieved[each] < peak]
     # Other routes take what one loses, so only a route that relieves the bottleneck is varied.
     varied = [each for each in guesses if each in deciding or "routes" not in each.path]
+    varied = [each for each in varied if each.low != each.value]
     sizes = [each for each in scenario.assumptions if _is_node_size(each)]
+    if not (varied or sizes):
+        return
     variant = _vary(scenario, {x: x.low for x in varied} | {x: x.high for x in sizes})
     best = answer.runner.decide(worst.experiment.with_system(variant), CHANGE)
     if best.point_status != "pass":
@@ -194,8 +213,8 @@ def _describe(scenario: Scenario, guess: Assumption) -> Message:
     if _is_node_size(guess):
         return message("guess.nodes", count=len(scenario.node_names()))
     name = name_subject(scenario, guess)
-    if guess.is_share:
-        rps = compute_service_rps(scenario)[name]
+    if _is_rate(guess):
+        rps = _compute_rps(scenario, guess)
         return message("guess.about", service=name, value=rps, is_rate=True)
     time_s = parse_duration(guess.value) / PS_PER_S
     return message("guess.about", service=name, value=time_s, is_rate=False)
@@ -205,7 +224,7 @@ def _name_option(scenario: Scenario, guess: Assumption) -> str:
     if _is_node_size(guess):
         return "`--nodes`"
     name = name_subject(scenario, guess)
-    return f"`--load {name}=N/s`" if guess.is_share else f"`--cpu {name}=TIME`"
+    return f"`--load {name}=N/s`" if _is_rate(guess) else f"`--cpu {name}=TIME`"
 
 
 def _is_needed(answer: Answer) -> bool:

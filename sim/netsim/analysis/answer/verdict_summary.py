@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -35,7 +35,7 @@ from netsim.results.metrics.placement import measure_final_placement
 from netsim.results.schema.place import Place
 from netsim.results.schema.summary import Summary, UnmodeledOption
 from netsim.results.schema.thresholds import USERS_CAPACITY_CHECK
-from netsim.scenario.fan_out import list_unreached_services, list_used_endpoints
+from netsim.scenario.fan_out import list_used_endpoints
 from netsim.scenario.load_factor import list_counted_workloads, list_request_workloads
 from netsim.scenario.peaks import get_peak_rates, has_constant_load
 from netsim.scenario.schema.root import Scenario
@@ -86,16 +86,7 @@ def list_unmodeled_options(scenario: Scenario) -> tuple[UnmodeledOption, ...]:
         for note in notes
         if service in note.subjects and note.detail.params.get("setting")
     )
-    return tuple(dict.fromkeys([*_iter_unused_cpu_times(scenario), *options]))
-
-
-def _iter_unused_cpu_times(scenario: Scenario) -> Iterator[UnmodeledOption]:
-    """Yield each `--cpu` for a service that no request reaches. The user expects that some do."""
-    given = [x for x in scenario.services if f"services.{x}.work.cpu" in scenario.overrides.set]
-    unreached = list_unreached_services(scenario) if given else []
-    for name in given:
-        if name in unreached:
-            yield UnmodeledOption(service=name, name="work.cpu", is_reached=False)
+    return tuple(dict.fromkeys(options))
 
 
 def describe_load(scenario: Scenario, verdict: Sequence[Evidence]) -> dict[str, Any]:

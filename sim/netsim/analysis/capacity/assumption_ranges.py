@@ -180,8 +180,8 @@ def _describe_assumption(
 
 
 def name_subject(scenario: Scenario, assumption: Assumption) -> str:
-    """Return what an assumption is about. For a share, that is the service which gets it."""
-    if not assumption.is_share:
+    """Return what an assumption is about. For a call or a route, that is the callee."""
+    if not (assumption.is_share or assumption.is_call_count or assumption.is_fallback):
         return assumption.subject
     spec = scenario.services[assumption.subject]
     key = assumption.path[3]
@@ -192,6 +192,10 @@ def name_subject(scenario: Scenario, assumption: Assumption) -> str:
 def _classify(assumption: Assumption) -> AssumptionKind:
     if assumption.is_share:
         return "share"
+    if assumption.is_call_count:
+        return "call_count"
+    if assumption.is_fallback:
+        return "fallback"
     if assumption.path[2:] == ("role",):
         return "roles"
     if assumption.is_load:
@@ -246,13 +250,13 @@ def _list_startups(scenario: Scenario) -> list[Assumption]:
 
 
 def _is_covered_by_utilization_law(assumption: Assumption) -> bool:
-    return bool({"cpu", "cores", "share"} & {*assumption.path})
+    return assumption.is_call_count or bool({"cpu", "cores", "share"} & {*assumption.path})
 
 
 def _get_worst_and_best_values(assumption: Assumption) -> tuple[str, str]:
     """Return the pessimistic and the optimistic end of an assumed input's plausible range."""
     # A longer time is worse, and a higher count of CPUs, workers or connections is better.
-    is_count = assumption.value.isdigit() and not assumption.is_share
+    is_count = assumption.value.isdigit() and not (assumption.is_share or assumption.is_call_count)
     if assumption.path[0] != "nodes" and not is_count:
         return assumption.high, assumption.low
     return assumption.low, assumption.high

@@ -26,7 +26,10 @@ def read_caddy(source: ProxySource) -> ProxyConfig:
     top = list(_Importer(source).read([p for p in paths if not p.endswith(".json")], (), 0))
     for index, site in enumerate(top):
         config.addresses += _list_site_addresses(site)
-        if not site.name:  # The global options.
+        if not site.name and _is_site(site):  # A variable without a value is its address.
+            config.addresses.append(site.derive("site", ""))
+            _visit(config, site.block, "")
+        elif not site.name:  # The global options.
             servers = [each for group in select(site.block, "servers") for each in group.block]
             config.directives += [*site.block, *servers]
         elif site.block:
@@ -35,6 +38,10 @@ def read_caddy(source: ProxySource) -> ProxyConfig:
             _visit(config, top[index + 1 :], "")
             break
     return config
+
+
+def _is_site(block: Directive) -> bool:
+    return any(each.name in (*_SCOPES, "reverse_proxy", "php_fastcgi") for each in block.block)
 
 
 def _list_site_addresses(site: Directive) -> Iterator[Directive]:

@@ -123,6 +123,8 @@ class ImageLinker:
         """`images` has each image, with its build if the stack file states one."""
         self.repository = repository
         self.candidates = {image: [build] if build else [] for image, build in images.items()}
+        #: After `link`, the builds that an image without a certain one may have.
+        self.unconfirmed: dict[StackImage, list[Build]] = {}
 
     def link(self) -> dict[StackImage, Build]:
         """Return the build of each image that has exactly one. Several give a note instead."""
@@ -142,12 +144,15 @@ class ImageLinker:
         links = {}
         for image, found in self.candidates.items():
             builds = found
+            if not found and image in wanted and not self.repository.is_checkout:
+                builds = self._match_remaining(image, depth=1)
             if len(found) > 1:
                 builds = _keep_best(found, partial(self._has_name_of, image))
             paths = sorted({self._shorten(each.dockerfile) for each in builds})
-            if len(paths) == 1 and not self._is_contested(image):
+            if found and len(paths) == 1 and not self._is_contested(image):
                 links[image] = self._complete(image, builds[0])
             elif paths:
+                self.unconfirmed[image] = [self._complete(image, each) for each in builds]
                 detail = message("repository.ambiguous", services=image.services, files=paths)
                 self.repository.add_note(image.location, detail, "ambiguous-dockerfile")
         return links
@@ -299,7 +304,7 @@ class ImageLinker:
         unlinked = [each for each, builds in self.candidates.items() if not builds]
         return {each for each in _keep_best(unlinked, rate) if rate(each)[0]}
 
-    def _match_remaining(self, image: StackImage) -> list[Build]:
+    def _match_remaining(self, image: StackImage, depth: int = 0) -> list[Build]:
         """Return the Dockerfiles that are linked to no image, if this image is the likeliest."""
         if image not in self._likeliest_images:
             return []
@@ -311,7 +316,7 @@ class ImageLinker:
         # In a collection of stacks, a Dockerfile in a separate directory is for another one.
         is_own = self._rate_ownership(image) > 1 or _is("application_names", image.services[0])
         free = []
-        for each in self._list_dockerfiles(image, "only", 0):
+        for each in self._list_dockerfiles(image, "only", depth):
             label = self._dockerfiles[each.dockerfile]
             if label not in taken and (is_own or not label):
                 free.append(each)

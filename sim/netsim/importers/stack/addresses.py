@@ -21,7 +21,12 @@ _HOST_CLI_OPTION_PATTERN = re.compile(
     rf"(?:^|\s)(?:-h|-H|--host|--hostname|--server)[= ]\s*({_HOSTNAME_PATTERN})(?::(\d+))?(?=\s|$)"
 )
 _NETCAT_COMMAND_PATTERN = re.compile(rf"\bnc (?:-\w+ )*({_HOSTNAME_PATTERN}) (\d{{2,5}})")
-_NUMERIC_ID_AND_HOST_PATTERN = re.compile(rf"(?<![\w.:-])\d{{1,2}}:({_HOSTNAME_PATTERN})(?![\w:])")
+#: As in the lists of Pgpool's backends: `0:db`, `0:db:5432:1`.
+_NUMERIC_ID_AND_HOST_PATTERN = re.compile(
+    rf"(?<![\w.:-])\d{{1,2}}:({_HOSTNAME_PATTERN})(?:(?![\w:])|(?=:\d{{4,5}}\b))"
+)
+#: The resolver in front of a gRPC target: `dns:///`, `dns://SERVER/` or `dns:`.
+_GRPC_RESOLVER_PATTERN = re.compile(r"(?<![\w.:/-])(?:dns|passthrough):(?://[\w.:]*/|(?=[a-z]))")
 _KEY_VALUE_ADDRESS_PATTERN = re.compile(
     r"(?:host|hostname|server|data source|addr|address|endpoint|upstream|backend)"
     rf"[\w.-]*\s*[=:]\s*['\"]?({_HOSTNAME_PATTERN})(?::(\d+))?",
@@ -73,6 +78,7 @@ def find_hosts_and_ports_in_setting(text: str, key: str = "") -> Iterator[tuple[
         text: The value of a variable or option, or a line of a configuration file.
         key: The name of the variable or option, if there is one.
     """
+    text = _GRPC_RESOLVER_PATTERN.sub("grpc://", text)
     plain = text.strip().strip("\"'")
     if _is_own_or_client_address(key, plain):
         return

@@ -6,6 +6,7 @@ import re
 from collections.abc import Collection, Iterator, Mapping
 
 from netsim.core.grouping import group_by_key
+from netsim.importers.stack.conventions import get_max_store_calls
 from netsim.importers.stack.draft import ScenarioDraft
 from netsim.scenario.assumed_values import shorten_to_distribution
 from netsim.scenario.assumptions import Assumption
@@ -40,8 +41,8 @@ def list_assumed_entries(draft: ScenarioDraft) -> AssumedEntries:
 
 
 def list_assumptions(draft: ScenarioDraft) -> list[Assumption]:
-    """Return the estimates of a draft, and the shares that are guesses."""
-    return [*draft.assumptions, *_iter_guessed_shares(draft)]
+    """Return the estimates of a draft, and the settings of calls that are guesses."""
+    return [*draft.assumptions, *_iter_guessed_shares(draft), *_iter_guesses_on_stores(draft)]
 
 
 def _iter_guessed_shares(draft: ScenarioDraft) -> Iterator[Assumption]:
@@ -61,6 +62,20 @@ def _iter_guessed_shares(draft: ScenarioDraft) -> Iterator[Assumption]:
                 yield Assumption(call_path, "100%", "1%", "100%", "one call per request")
 
 
+def _iter_guesses_on_stores(draft: ScenarioDraft) -> Iterator[Assumption]:
+    """Yield the guesses about the calls to data stores that no measurement has replaced."""
+    for call, role in draft.store_calls:
+        calls = draft.calls.get(call.source, [])
+        if call not in calls or draft.services[call.source].get("routes"):
+            continue
+        path = ("services", call.source, "calls", calls.index(call))
+        high = str(max(get_max_store_calls(), 2 * call.count))
+        yield Assumption((*path, "count"), str(call.count), "1", high, "calls per request")
+        if role == "cache":
+            reason = "a request fails if its cache does"
+            yield Assumption((*path, "optional"), "false", "false", "false", reason)
+
+
 def find_block_name(key: str, names: Collection[str]) -> str:
     """Return which of the named blocks has the value at a key path, or "" if none has."""
     starts = (key[: dot.start()] for dot in re.finditer(r"\.", key))
@@ -68,6 +83,8 @@ def find_block_name(key: str, names: Collection[str]) -> str:
 
 
 def _to_scalar(text: str) -> int | str:
+    if text == "false":
+        return False
     return int(text) if text.isdigit() else text
 
 

@@ -21,6 +21,7 @@ from netsim.core.grouping import group_by_key
 from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
 from netsim.importers.stack.conventions import (
     get_external_kinds,
+    get_pattern,
     is_for_operators,
     is_named_like,
     is_one_shot,
@@ -73,6 +74,8 @@ class StackCall:
         line: The line of the evidence.
         confidence: `CONFIDENCE_EXPLICIT`, `CONFIDENCE_INFERRED` or `CONFIDENCE_ASSUMED`.
         kind: "request", "queue", or "background" for calls that no user request waits for.
+        start_need: What the callee is, if the caller asks it only when it starts: "config_server"
+            or "registry".
         count: How many times each request makes the call.
         client: The client preset with which the call is simulated, if one is known.
         client_options: The options of that preset which the caller's connection URI sets.
@@ -96,6 +99,7 @@ class StackCall:
     connection: dict[str, int] | None = None
     share: float = 1
     hosts: tuple[str, ...] = ()
+    start_need: str | None = None
 
     @property
     def settings(self) -> dict[str, Any]:
@@ -144,10 +148,21 @@ class CallCollector:
         self.callees[source].append(to)
         file, line = node if isinstance(node, tuple) else node.location
         shown = re.sub(r"(://[^:/@\s]*:)[^@\s]*@", r"\1***@", " ".join(evidence.split()))
-        kind = self._classify_call(source, to)
-        self.calls[source, to] = StackCall(
-            source, to, shown[:160], file, line, confidence, kind, shared_name=shared_name
-        )
+        need = self._classify_start_need(source, to, evidence)
+        kind = "background" if need else self._classify_call(source, to)
+        call = StackCall(source, to, shown[:160], file, line, confidence, kind)
+        self.calls[source, to] = replace(call, shared_name=shared_name, start_need=need)
+
+    def _classify_start_need(self, source: str, to: str, evidence: str) -> str | None:
+        """Return the kind of a callee that has the caller's settings or its peers' addresses."""
+        if self.roles[source] not in ("app", "worker", "proxy"):
+            return None
+        variable = evidence.partition(": ")[0] if ": " in evidence else ""
+        for kind in ("config_server", "registry"):
+            is_named = is_named_like(kind, self.stack.services[to])
+            if is_named or get_pattern(f"{kind}_variable").search(variable):
+                return kind
+        return None
 
     def _classify_call(self, source: str, to: str) -> str:
         caller, callee = self.stack.services[source], self.stack.services[to]

@@ -27,12 +27,17 @@ from netsim.importers.stack.programs import (
 )
 from netsim.importers.stack.service import StackService
 from netsim.scenario.assumptions import Guess
-from netsim.scenario.findings import Finding, make_finding
+from netsim.scenario.findings import FINDING_DROPPED_INPUT, Finding, make_finding
 from netsim.scenario.guesses import STOP_VALUES
 from netsim.scenario.health_commands import is_health_command_unknown
 from netsim.scenario.ignore_rules import NETSIM_EXTENSION_KEY
+from netsim.scenario.missing_inputs import WORKER_LIMIT_KEYS
 from netsim.scenario.problems import format_key_path
-from netsim.scenario.programs import identify_program, list_program_and_ancestors
+from netsim.scenario.programs import (
+    OPTION_VALUE_UNKNOWN,
+    identify_program,
+    list_program_and_ancestors,
+)
 
 
 class ContainerFact(NamedTuple):
@@ -156,6 +161,7 @@ def find_container_notes(stack: Stack) -> Iterator[Finding]:
             yield make_finding("runtime-setting", process.location, detail)
         if not service.has_tasks or is_one_shot(service):
             continue  # It has no requests to finish.
+        yield from _find_unread_worker_limit(service)
         stop = infer_stop_behavior(service)
         has_preset = "image.shutdown_time" in identify_service(service).facts
         if stop and (stop.outcome != "unknown" or stop.cause == "signal" or has_preset):
@@ -171,3 +177,26 @@ def find_container_notes(stack: Stack) -> Iterator[Finding]:
                 "stop-signal" if is_modeled else "other-setting", stop.location, detail
             )
     yield from stack.repository.notes
+
+
+def _find_unread_worker_limit(service: StackService) -> Iterator[Finding]:
+    """Yield a finding if an application has no limit, but would have with a possible Dockerfile."""
+    if not service.possible_builds or _limits_workers(service):
+        return
+    for each in filter(_limits_workers, service.possible_builds):
+        assert each.build is not None
+        file = make_relative_path(each.build.dockerfile, service.files.repository.folder)
+        detail = message(
+            "imported.unread_workers", service=service.name, file=file, key="work.workers"
+        )
+        fix = message("imported.fix_unread_workers", service=service.name)
+        yield make_finding(FINDING_DROPPED_INPUT, service.location, detail, fix)
+        return
+
+
+def _limits_workers(service: StackService) -> bool:
+    program = identify_service(service)
+    options = read_service_options(service).values
+    known = {key: value for key, value in options.items() if value != OPTION_VALUE_UNKNOWN}
+    settings = program.compute_settings(known, cores=1)
+    return program.role in ("app", "worker") and not settings.keys().isdisjoint(WORKER_LIMIT_KEYS)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from netsim.core.data_files import load_data_table
@@ -22,6 +22,9 @@ from netsim.importers.stack.service import StackService
 from netsim.scenario.ignore_rules import NETSIM_EXTENSION_KEY
 from netsim.scenario.yaml_tree import YamlEntry
 
+#: Bounds the work for an image in a repository with many Dockerfiles.
+MAX_POSSIBLE_BUILDS = 10
+
 
 def inspect_services(
     repository: Repository,
@@ -35,7 +38,8 @@ def inspect_services(
     """
     result = dict(services)
     images = _list_images(repository, services, Variables(dict(variables), unset=UNKNOWN))
-    for image, build in ImageLinker(repository, images).link().items():
+    linker = ImageLinker(repository, images)
+    for image, build in linker.link().items():
         stages = read_stages(repository, build.dockerfile, build.context, build.arguments)
         if built := stages.get(build.target.lower()):
             for name in image.services:
@@ -43,22 +47,42 @@ def inspect_services(
         elif stages or build.evidence == "named":
             detail = message("repository.no_image", services=image.services, has_file=bool(stages))
             repository.add_note(build.location, detail)
-    for name, service in result.items():
-        copied = service.built_image.files if service.built_image else ContainerFiles(repository)
-        files = ContainerFiles(
-            repository,
-            [*copied.layers, *sorted(_iter_mounts(repository, service, configs))],
-            service.get_text_at_path("working_dir") or copied.workdir,
-        )
-        start = _make_first_process(service, service.built_image, files.workdir)
-        process = find_main_process(start, files, service.base_image)
-        folders = tuple(
-            x.source for x in service.mounts if _has_only_settings(repository, x.source)
-        )
-        result[name] = replace(
-            service, files=files, first_process=start, process=process, settings_folders=folders
-        )
-    return result
+    for image, builds in linker.unconfirmed.items():
+        for name in image.services:
+            possible = _iter_possible_builds(repository, services[name], builds, configs)
+            result[name] = replace(result[name], possible_builds=tuple(possible))
+    return {name: _inspect(repository, service, configs) for name, service in result.items()}
+
+
+def _iter_possible_builds(
+    repository: Repository,
+    service: StackService,
+    builds: Sequence[Build],
+    configs: Mapping[str, YamlEntry],
+) -> Iterator[StackService]:
+    quiet = Repository(repository.folder)  # Files that may be unrelated deserve no note.
+    for build in builds[:MAX_POSSIBLE_BUILDS]:
+        stages = read_stages(quiet, build.dockerfile, build.context, build.arguments)
+        if built := stages.get(build.target.lower()):
+            yield _inspect(quiet, replace(service, build=build, built_image=built), configs)
+
+
+def _inspect(
+    repository: Repository, service: StackService, configs: Mapping[str, YamlEntry]
+) -> StackService:
+    """Return a service with its container's files and processes."""
+    copied = service.built_image.files if service.built_image else ContainerFiles(repository)
+    files = ContainerFiles(
+        repository,
+        [*copied.layers, *sorted(_iter_mounts(repository, service, configs))],
+        service.get_text_at_path("working_dir") or copied.workdir,
+    )
+    start = _make_first_process(service, service.built_image, files.workdir)
+    process = find_main_process(start, files, service.base_image)
+    folders = tuple(x.source for x in service.mounts if _has_only_settings(repository, x.source))
+    return replace(
+        service, files=files, first_process=start, process=process, settings_folders=folders
+    )
 
 
 def _has_only_settings(repository: Repository, source: str) -> bool:

@@ -27,6 +27,11 @@ def get_zone_latency() -> str:
     return str(_load_conventions()["zone_latency"]["value"])
 
 
+def get_max_store_calls() -> int:
+    """Return the most calls to one data store that a request plausibly makes."""
+    return int(_load_conventions()["max_store_calls"]["value"])
+
+
 def find_data_directory(image: str) -> dict[str, Any] | None:
     """Return the entry of `data_directories` for an official image, if it has one."""
     name = re.split("[:@]", image.removeprefix("docker.io/").removeprefix("library/"))[0]
@@ -59,6 +64,8 @@ def is_named_like(kind: str, service: StackService) -> bool:
 
 def list_admin_ports(service: StackService) -> list[int]:
     """Return the ports at which the program in a service's image can be reconfigured."""
+    if is_named_like("config_server", service) or is_named_like("registry", service):
+        return [port.target for port in service.ports]
     return list(_load_conventions()["admin_ports"].get(service.image_name, ()))
 
 

@@ -48,6 +48,8 @@ class ScenarioDraft:
         duration_s: The duration of a run.
         choices: The guessed value of some keys, followed by its alternatives.
         guessed_calls: The calls between applications that every request is assumed to make.
+        store_calls: The calls from applications to data stores, each with the store's role. Their
+            number and what follows from their failure are guesses.
         fabric: The network between the nodes, if it is not the default.
         findings: The placement constraints for which nodes were guessed.
     """
@@ -72,6 +74,7 @@ class ScenarioDraft:
     duration_s: int = 20
     choices: dict[PathTuple, list[object]] = field(default_factory=dict)
     guessed_calls: list[StackCall] = field(default_factory=list)
+    store_calls: list[tuple[StackCall, str]] = field(default_factory=list)
     fabric: dict[str, object] = field(default_factory=dict)
     findings: list[Finding] = field(default_factory=list)
 

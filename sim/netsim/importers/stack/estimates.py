@@ -182,6 +182,7 @@ def _add_services(
             calls = [
                 replace(
                     call,
+                    source=name,
                     to=names[call.to],
                     shared_name=call.shared_name and name_alias(call.shared_name),
                     hosts=tuple(names[host] for host in call.hosts),
@@ -198,6 +199,11 @@ def _add_services(
                 if infer_service_role(service) != "proxy" or calls[1:]:
                     apps = {names[x] for x in callees if x not in stores}
                     draft.guessed_calls += (call for call in calls if call.to in apps)
+                if infer_service_role(service) == "app":
+                    roles = {names[x]: infer_service_role(stack.services[x]) for x in callees}
+                    draft.store_calls += (
+                        (x, roles[x.to]) for x in calls if roles.get(x.to) in ("database", "cache")
+                    )
         _adapt_constraints(draft, name, service)
         if service.mode.endswith("-job"):
             settings["image"] = {"job_duration": "30s"}
@@ -228,8 +234,12 @@ def _add_external_services(draft: ScenarioDraft, stack: Stack, translator: Stack
                 draft.record_assumption(path, facts["response_time"], reason)
             cost = identify_service(service).facts["cost"].get("calls", {}).get(kind, {})
             evidence = key, node.file, node.line, CONFIDENCE_ASSUMED
-            call = StackCall(service.name, names[kind, host], *evidence, "request")
+            call = StackCall(
+                translator.names[service.name], names[kind, host], *evidence, "request"
+            )
             calls.append(replace(call, count=cost.get("count", 1), share=facts["share"]))
+            if kind == "cache":
+                draft.store_calls.append((calls[-1], kind))
 
 
 def _add_job_queues(

@@ -18,8 +18,9 @@ from netsim.importers.stack.finding_log import FindingLog
 from netsim.importers.stack.include import read_stack_with_env_files
 from netsim.importers.stack.lint import collect_findings
 from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.new_calls import hash_calls
 from netsim.importers.stack.proxies import get_proxy, list_proxies
-from netsim.importers.stack.reimport import format_import, hash_call
+from netsim.importers.stack.reimport import format_import
 from netsim.importers.stack.translate import StackTranslator
 from netsim.importers.stack.writer import YamlBlock, format_draft_as_yaml_blocks, join_yaml_blocks
 from netsim.scenario.assumptions import Assumption
@@ -89,8 +90,7 @@ class ImportedStack:
         Returns:
             The YAML text and the names of the blocks with such keys.
         """
-        name = self.names.get
-        calls = [hash_call(name(x.source, x.source), name(x.to, x.to)) for x in self.service_calls]
+        calls = hash_calls(self.stack, self.service_calls, self.names)
         return format_import(self._format_blocks(folder), calls, previous)
 
     def to_plain_yaml(self, folder: str = "") -> str:

@@ -3,20 +3,21 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
 from netsim.importers.stack.assumption_summary import summarize_assumptions
-from netsim.importers.stack.call_graph import CONFIDENCE_EXPLICIT, StackCall, infer_calls
+from netsim.importers.stack.call_graph import infer_calls
 from netsim.importers.stack.changed_stack import StackChecker, read_written_settings
 from netsim.importers.stack.container_facts import iter_container_guesses
 from netsim.importers.stack.entry_points import describe_request_path
 from netsim.importers.stack.finding_log import FindingLog
 from netsim.importers.stack.interpolation import parse_env_file
 from netsim.importers.stack.loader import Stack, parse_stack
+from netsim.importers.stack.new_calls import iter_new_calls
 from netsim.importers.stack.normalize import (
     get_list_items,
     get_mapping_entries,
@@ -24,7 +25,7 @@ from netsim.importers.stack.normalize import (
 )
 from netsim.importers.stack.proxies import list_proxies
 from netsim.importers.stack.proxy_calls import apply_proxy_settings, iter_configured_upstreams
-from netsim.importers.stack.reimport import hash_call, read_checksums, read_known_calls
+from netsim.importers.stack.reimport import read_checksums
 from netsim.importers.stack.request_path import find_auxiliary_services
 from netsim.importers.stack.several_stacks import combine_stacks
 from netsim.importers.stack.translate import StackTranslator
@@ -191,31 +192,9 @@ def merge_stack_into_scenario(
         tuple(translator.names[n] for n, each in proxies.items() if n and each.depends_on_release),
         ()
         if is_generated
-        else tuple(_iter_new_calls(stack, calls, translator.names, text, own_services)),
+        else tuple(iter_new_calls(stack, calls, translator.names, text, own_services, tree)),
         checks=StackChecks(checker, checker.as_written),
     )
-
-
-def _iter_new_calls(
-    stack: Stack, calls: Sequence[StackCall], names: Mapping[str, str], text: str, listed: set[str]
-) -> Iterator[ConfiguredUpstream]:
-    """Yield the calls that the import of a scenario's `text` has not seen.
-
-    Without a record of those, a call is new if the scenario does not list its callee at all.
-    """
-    known = read_known_calls(text)
-    for call in calls:
-        caller = names[call.source]
-        callee = names[call.to]
-        is_new = callee not in listed if known is None else hash_call(caller, callee) not in known
-        is_request = call.confidence == CONFIDENCE_EXPLICIT and call.kind == "request"
-        # A proxy's upstreams have their own finding, and a scenario may leave out some of them.
-        is_optional = known is None and call.source in list_proxies(stack)
-        is_reachable = stack.services[call.to].has_tasks and stack.list_shared_networks(
-            call.source, call.to
-        )
-        if is_new and is_request and not is_optional and is_reachable:
-            yield ConfiguredUpstream(caller, callee, (call.file, call.line))
 
 
 def read_scenario_stack(scenario: Scenario) -> Stack | None:

@@ -78,7 +78,6 @@ from netsim.importers.stack.spec_rules import find_rejected_specs
 from netsim.importers.stack.storage import (
     classify_storage,
 )
-from netsim.importers.stack.translate import is_node_local_network
 from netsim.scenario.findings import (
     FINDING_OVERRIDE_FILE,
     FINDING_REFUSED_BY_DOCKER,
@@ -433,7 +432,7 @@ def _find_external_resources(stack: Stack) -> Iterator[Finding]:
         for part in stack.parts.values() or [stack]
         for name, entry in part.resources_by_section[section].items()
         if part.is_external(section, name)
-        if section != "networks" or not is_node_local_network(part, name)
+        if section != "networks" or not part.is_node_local(name)
     }
     if places:
         kind, name = next(iter(places))

@@ -11,15 +11,22 @@ from functools import cache, partial
 from typing import Any, NamedTuple
 
 from netsim.core.data_files import load_data_table
+from netsim.core.grouping import group_by_key
 from netsim.importers.repository.files import Location
 from netsim.importers.repository.processes import Process, list_steps, load_process_rules
 from netsim.importers.repository.retries import OnFailure
 from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting, list_hosts_in_command
-from netsim.importers.stack.call_graph import CONFIDENCE_ASSUMED, infer_calls
+from netsim.importers.stack.call_graph import (
+    CONFIDENCE_ASSUMED,
+    CONFIDENCE_EXPLICIT,
+    StackCall,
+    infer_calls,
+)
 from netsim.importers.stack.conventions import is_one_shot
 from netsim.importers.stack.host_names import HostResolver
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import identify_service
+from netsim.importers.stack.proxies import list_proxies
 from netsim.importers.stack.replica_sets import list_replica_sets
 from netsim.importers.stack.service import StackService
 
@@ -55,10 +62,18 @@ class NeedFinder:
         self.stack = stack
         self._resolver = HostResolver(stack)
         self._list_calls = cache(partial(infer_calls, stack))
+        self._list_lookups = cache(self._group_lookups_by_caller)
+
+    def _group_lookups_by_caller(self) -> dict[str, list[StackCall]]:
+        explicit = (each for each in self._list_calls() if each.confidence == CONFIDENCE_EXPLICIT)
+        proxies = list_proxies(self.stack)  # A route to such a server is for its operators.
+        return group_by_key(
+            (x.source, x) for x in explicit if x.start_need and x.source not in proxies
+        )
 
     def find_start_needs(self, service: StackService) -> StartNeeds | None:
         """Return what a service's entrypoint and command need, or None if they show nothing."""
-        needs = list(self._iter_needs(service, service.first_process))
+        needs = [*self._iter_needs(service, service.first_process), *self._iter_lookups(service)]
         if not needs:
             return None
         first = {each.service: each.on_failure for each in reversed(needs)}
@@ -69,6 +84,19 @@ class NeedFinder:
         names = tuple(dict.fromkeys(each.service for each in needs))
         max_wait_s = min(limits_s, default=None) if waits else None
         return StartNeeds(names, waits, max_wait_s, needs[0].location)
+
+    def _iter_lookups(self, service: StackService) -> Iterator[Need]:
+        """Yield the configuration servers and registries that a service's settings name.
+
+        A client exits without its settings, unless they are optional, and waits for a registry.
+        """
+        values = (str(x.value) for x in service.get_mapping_at_path("environment").values())
+        is_optional = any(each.startswith("optional:") for each in values)
+        for call in self._list_lookups().get(service.name, ()):
+            is_registry = call.start_need == "registry"
+            if self._can_be_needed(service, call.to) and (is_registry or not is_optional):
+                on_failure = OnFailure(exits=not is_registry, retries=is_registry)
+                yield Need(call.to, on_failure, (call.file, call.line))
 
     def list_check_needs(self, service: StackService) -> tuple[str, ...]:
         """Return the other services without which a service's health check fails."""

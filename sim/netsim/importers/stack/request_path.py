@@ -5,7 +5,8 @@ users never call them. The strongest evidence decides:
 
 1. The role that the file states under `x-netsim`.
 2. Configuration: a service that mounts the Docker socket or the host's `/proc` watches the swarm.
-3. Addresses: a service that an application calls is on the path, whatever its name.
+3. Addresses: a service that an application calls is on the path, whatever its name, unless it is a
+   configuration server or a registry.
 4. The image.
 5. The name.
 """
@@ -41,6 +42,8 @@ def _is_auxiliary(stack: Stack, service: StackService, calls: Sequence[StackCall
         return True
     if program.role not in ("app", "worker"):
         return False
+    if {bool(call.start_need) for call in calls if call.to == service.name} == {True}:
+        return True
     if program.role == "app" and _is_called_by_application(stack, service, calls):
         return False
     return _watches_host(service) or is_named_like("operations", service)

@@ -81,6 +81,8 @@ class StackService:
     #: The sources of its bind mounts that hold only settings or code of the repository.
     settings_folders: tuple[str, ...] = field(default=(), compare=False)
     #: Holds the result of `identify_service`, which most checks need.
+    #: The service as each Dockerfile would make it that may build its image, if none surely does.
+    possible_builds: tuple[StackService, ...] = field(default=(), compare=False)
     program_cache: list[Program] = field(default_factory=list, init=False, compare=False)
 
     @property

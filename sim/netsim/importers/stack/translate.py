@@ -429,11 +429,6 @@ def _read_settings(node: YamlNode, keeps_zero: str = "") -> dict[str, YamlEntry]
     return settings
 
 
-def is_node_local_network(stack: Stack, name: str) -> bool:
-    """Return whether a stack's network is one of `NODE_LOCAL_NETWORKS`, under any name."""
-    return stack.is_node_local(name)
-
-
 def _combine_subnets(texts: Iterable[str]) -> str | None:
     """Return a network's IPv4 subnet. Docker fills several in turn, so their total stands in."""
     subnets = []

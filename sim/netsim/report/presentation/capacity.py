@@ -501,11 +501,14 @@ def describe_assumption(assumed: AssumedInput) -> AssumptionRow:
         return AssumptionRow("Managers", assumed.value, "", "--managers N", is_prominent=True)
     key = re.sub(r"\.(exponential|lognormal)\.mean$", "", assumed.path)
     caller = re.match(r"services\.(.+?)\.calls\[", key)
+    between = f"{caller[1]} to {name}" if caller else name
     label = {
         "cpu_time": f"CPU/request ({name})",
         "node_count": f"Number of {format_group_node(name)}s",
         "cores": f"CPUs per {format_group_node(name)}",
-        "share": f"Share of requests ({f'{caller[1]} to ' if caller else ''}{name})",
+        "share": f"Share of requests ({between})",
+        "call_count": f"Calls per request ({between})",
+        "fallback": f"Request survives a failed call ({between})",
         "load": "Load" if name == "users" else f"Load ({name})",
     }.get(assumed.kind, key)
     flag = {f"services.{name}.work.cpu": f"--cpu {name}=TIME", "load.users.rate": "--load N/s"}.get(
@@ -538,7 +541,7 @@ def describe_next_step(summary: Summary) -> str:
     for assumed in summary.estimates[:1]:
         if assumed.at_low_per_s and assumed.at_high_per_s:
             lead = "The assumption that matters most is the"
-            if assumed.kind == "share":
+            if assumed.kind in ("share", "call_count"):
                 return f'{lead} load of "{assumed.name}". State it with `--load`.'
             if assumed.kind != "cpu_time":
                 return f"{lead} number of CPUs per node. Set the real one."

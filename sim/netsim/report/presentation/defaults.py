@@ -26,6 +26,7 @@ _CLAUSE_BY_DEFAULT: dict[DefaultName, str] = {
     "balancer_check": "a load balancer with a health check removes a lost node within seconds",
     "open_connections": "the calls of {} open connections only as needed",
     "member_choice": "{} finds another member of a replica set when one fails",
+    "fallback": "a request fails if its call to {} does",
     "kept_connections": "the connections of {} are never replaced",
     "balancer_algorithm": "the load balancer does not take the nodes in strict turns",
     "host_profile": "the hosts are not tuned for latency, which delays {}",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 
 from netsim.core.formatting import format_count, format_number, format_rps, join_with_conjunction
@@ -35,6 +36,8 @@ _TONE_BY_HARM: dict[HarmLevel, Tone] = {
     HarmLevel.LASTING_OUTAGE: "bad",
     HarmLevel.BRIEF_OUTAGE: "warning",
 }
+#: What `--cpu` stands for.
+_CPU_OVERRIDE_PATTERN = re.compile(r"services\.(.+)\.work\.cpu=\{exponential: \{mean: (\S+)\}\}")
 
 
 def describe_unknowns(result: ResultData) -> UnknownsView | None:
@@ -137,4 +140,7 @@ def _format_next_command(result: ResultData) -> str:
     if "load" in result.summary.unknowns and "--load" in arguments:  # A factor states no load.
         position = arguments.index("--load")
         del arguments[position : position + 2]
+    for index, argument in enumerate(arguments):
+        if cpu := _CPU_OVERRIDE_PATTERN.fullmatch(argument):
+            arguments[index - 1 : index + 1] = "--cpu", f"{cpu[1]}={cpu[2]}"
     return quote_arguments("netsim", "run", *arguments, *result.summary.missing_options)

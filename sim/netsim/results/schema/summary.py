@@ -42,7 +42,17 @@ StepName = Literal[
 ]
 RecommendationGoal = Literal["thresholds", "capacity", "fault", "final_state", "failure_matrix"]
 AssumptionKind = Literal[
-    "cpu_time", "cores", "node_count", "roles", "load", "share", "release", "other", "default"
+    "cpu_time",
+    "cores",
+    "node_count",
+    "roles",
+    "load",
+    "share",
+    "call_count",
+    "fallback",
+    "release",
+    "other",
+    "default",
 ]
 DefaultName = Literal[
     "start",
@@ -52,6 +62,7 @@ DefaultName = Literal[
     "balancer_check",
     "open_connections",
     "member_choice",
+    "fallback",
     "kept_connections",
     "balancer_algorithm",
     "host_profile",
@@ -453,7 +464,7 @@ class UnmodeledOption(ResultModel):
     name: str
     """The flag, variable, directive or label, without its value."""
     is_reached: bool = True
-    """False if it has no effect only because no request reaches the service."""
+    """False only in results of earlier releases, for a `--cpu` that no request reached."""
 
 
 class FactValue(ResultModel):

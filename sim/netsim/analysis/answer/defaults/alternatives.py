@@ -80,7 +80,10 @@ def compare_max_load(
 def _parse_alternative(use: DefaultUse) -> dict[PathTuple, object]:
     """Return the values in internal units that `--set` would give. One key can set several."""
     name = str(use.keys[0].path[-1])
-    parsed = use.default.owner.model_validate({name: yaml.safe_load(use.values[1])})
+    value = yaml.safe_load(use.values[1])
+    if isinstance(value, bool):  # It has no unit, and its owner may require other keys.
+        return {key.path: value for key in use.keys}
+    parsed = use.default.owner.model_validate({name: value})
     return {
         (*key.path[:-1], field): getattr(parsed, field)
         for key in use.keys

@@ -5,6 +5,7 @@
   without harm.
 - The load balancer's check: a lost entry node explains a fifth of an event's failed requests.
 - `min_size`: a task of the callee is lost with its node, in a row that recovers.
+- `optional`: a cache has a task on a node that is lost, in any row, and an import guessed the call.
 - `max_age`: kept connections reach few tasks, and the resources suffice for 25% more load.
 - The load balancer's algorithm: with round robin, the entry nodes would choose the same task at a
   time, and a latency threshold could fail.
@@ -17,7 +18,7 @@ figure by 25%.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -181,6 +182,14 @@ def find_unnamed_clients_of_sets(
         if not crashed.isdisjoint(call.callees):
             values = access.choice, _OTHER_MEMBER_CHOICES[access.choice]
             yield UnwrittenKey((*call.path, "connection", "member"), call.source, values)
+
+
+def find_calls_to_lost_caches(model: Model, lost: Collection[str]) -> Iterator[UnwrittenKey]:
+    """Yield the calls to a lost cache, if it is a guess that their requests fail with them."""
+    guessed = {each.path[:-1] for each in model.scenario.assumptions if each.is_fallback}
+    for call in model.graph.calls:
+        if call.path in guessed and any(name in lost for name in call.callees):
+            yield UnwrittenKey((*call.path, "optional"), call.spec.to.short_label)
 
 
 def find_hot_spot_callers(model: Model) -> Iterator[UnwrittenKey]:

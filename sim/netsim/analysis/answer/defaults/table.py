@@ -5,7 +5,7 @@ To add one, add a row here, its sign to `signs`, and its wording to `report.pres
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
 
 from netsim.analysis.answer.defaults import signs
@@ -34,12 +34,12 @@ from netsim.scenario.schema.lifecycle import Healthcheck, Image
 from netsim.scenario.schema.nodes import NodeGroup
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.types import SchemaModel
-from netsim.scenario.schema.work import DEFAULT_CALL_POOL_SIZE
+from netsim.scenario.schema.work import DEFAULT_CALL_POOL_SIZE, CallSpec
 
 
 @dataclass(frozen=True, kw_only=True)
 class Default:
-    """A default in which real systems differ. It has one of the four kinds of signs.
+    """A default in which real systems differ. It has one of the five kinds of signs.
 
     Attributes:
         name: Its name in results.
@@ -48,6 +48,7 @@ class Default:
             the one to simulate. Empty if they depend on the program.
         figure: What it changes in the scenario's own runs.
         in_events: Finds the keys that decided the harm of events.
+        in_losses: Finds the keys that decided the harm of losing some services.
         in_balancing: Finds the keys that balance the load unevenly.
         in_latency: Finds the keys that decided the latency.
         in_verdict: Finds the keys without which a threshold that passes could fail.
@@ -58,6 +59,7 @@ class Default:
     values: tuple[str, ...] = ()
     figure: ComparedFigure
     in_events: Callable[[Model, Sequence[Disruption]], Iterable[UnwrittenKey]] | None = None
+    in_losses: Callable[[Model, Collection[str]], Iterable[UnwrittenKey]] | None = None
     in_balancing: Callable[[Model], Iterable[UnwrittenKey]] | None = None
     in_latency: Callable[[RunMetrics], Iterable[UnwrittenKey]] | None = None
     in_verdict: Callable[[Model, Sequence[ThresholdResult]], Iterable[UnwrittenKey]] | None = None
@@ -107,6 +109,13 @@ DEFAULTS = (
         owner=ConnectionPolicy,
         figure="failed_requests",
         in_events=signs.find_unnamed_clients_of_sets,
+    ),
+    Default(
+        name="fallback",
+        owner=CallSpec,
+        values=("false", "true"),
+        figure="failed_requests",
+        in_losses=signs.find_calls_to_lost_caches,
     ),
     Default(
         name="kept_connections",
@@ -165,6 +174,8 @@ def find_in_own_runs(
         is_load_failing: Whether the thresholds fail without any event.
     """
     uses = _find_in_events(metrics.model, _list_own_disruptions(metrics), "runs")
+    lost = {name for event in metrics.failovers if event.failed_requests for name in event.services}
+    uses += _find_in_losses(metrics.model, lost, "runs")
     if is_load_failing:
         uses += _find_in_balancing(metrics.model, metrics.model, 1.0, "runs")
     for default in DEFAULTS:
@@ -203,7 +214,10 @@ def find_in_matrix(
             # Connections that hang cannot prolong an outage that never ends.
             may_hang = row.kind in ("node", "zone") and row.result is not Outcome.NO_RECOVERY
             disruptions.append(Disruption(row, crashed=row.services if may_hang else ()))
-    return _find_in_events(model, disruptions, "failure_matrix")
+    crashes = (row for row in rows if row.kind in ("node", "zone") and not row.is_unaffected)
+    lost = {name for row in crashes for name in row.services}
+    uses = _find_in_events(model, disruptions, "failure_matrix")
+    return uses + _find_in_losses(model, lost, "failure_matrix")
 
 
 def describe_uses(uses: Iterable[DefaultUse]) -> list[AssumedInput]:
@@ -270,6 +284,14 @@ def _find_in_events(
     for default in DEFAULTS:
         if default.in_events and disruptions:
             uses += _group(default, default.in_events(model, disruptions), decides)
+    return uses
+
+
+def _find_in_losses(model: Model, lost: Collection[str], decides: DecidedPart) -> list[DefaultUse]:
+    uses = []
+    for default in DEFAULTS:
+        if default.in_losses:
+            uses += _group(default, default.in_losses(model, lost), decides)
     return uses
 
 
