@@ -27,6 +27,7 @@ Trait = Literal[
     "traffic",  # It concerns the services with the most bytes.
     "transfer",  # It limits the speed of a single transfer.
     "holds_workers",  # Requests that wait for it can tie up the workers of their caller.
+    "proportional",  # It fails the same share of the requests at any load.
     "lasting",  # Waiting does not help against it.
     "tasks_run",  # The swarm's tasks can all serve although it persists.
 ]

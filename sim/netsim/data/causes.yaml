@@ -2,8 +2,8 @@
 # Each proposal is simulated before it is shown, so a poor entry costs time, but gives no wrong answer.
 
 # Limits on the load, causes before symptoms: a busy CPU ties up workers, and busy workers tie up connections.
-blocked: {traits: [no_utilization, lasting, tasks_run], proposals: [unblock, open_firewall]}
-engine_defect: {traits: [no_utilization], proposals: [unblock]}
+blocked: {traits: [proportional, no_utilization, lasting, tasks_run], proposals: [unblock, open_firewall]}
+engine_defect: {traits: [proportional, no_utilization], proposals: [unblock]}
 conntrack: {traits: [table], proposals: [keep_alive, server_keepalive, table_size, entry_nodes],
   sysctl: net.netfilter.nf_conntrack_max}
 port_reuse: {traits: [no_utilization], proposals: [host_mode, keep_alive, newer_kernel]}
@@ -72,26 +72,28 @@ imbalance: {proposals: [usual_scheduler, any_address, balancer_algorithm, round_
   least_connections, resolve_again]}
 connection_reset: {traits: [no_resource], proposals: [server_keepalive, tcp_keepalive, idle, detect_close,
   longer_user_timeout, call_retries]}
-link_down: {proposals: [convergence, link_monitoring, balancer_check, faster_balancer_check, faster_active_check,
-  active_check, proxy_retries, call_retries, retries, spines]}
-partition: {proposals: [faster_active_check, active_check, proxy_retries, call_retries, retries]}
+link_down: {traits: [proportional], proposals: [convergence, link_monitoring, balancer_check, faster_balancer_check,
+  faster_active_check, active_check, proxy_retries, call_retries, retries, spines]}
+partition: {traits: [proportional], proposals: [faster_active_check, active_check, proxy_retries, call_retries, retries]}
 
 # Missing tasks, nodes and data
-no_majority: {proposals: [spread, managers], outcome: no_quorum}
+no_majority: {traits: [proportional], proposals: [spread, managers], outcome: no_quorum}
 slow_writes: {reason: no_change.slow_writes}
-no_suitable_node: {proposals: [stop_first, remove_constraints, replicas_per_node, cpu_reservation, memory_reservation,
-  standby, nodes], reason: no_change.pinned, findings: [pinned-data, pinned-service, single-point.placement]}
-port_taken: {proposals: [stop_first, routing_mesh]}
-no_address: {proposals: [subnet]}
-no_image: {reason: no_change.no_image}
-unhealthy: {proposals: [start_period, tolerant_check]}
-missing_dependency: {proposals: [local_check, wait_for_needs, restart_policy], reason: no_change.needs,
-  findings: [start-needs-service, check-needs-service]}
+no_suitable_node: {traits: [proportional], proposals: [stop_first, remove_constraints, replicas_per_node, cpu_reservation,
+  memory_reservation, standby, nodes], reason: no_change.pinned, findings: [pinned-data, pinned-service,
+  single-point.placement]}
+port_taken: {traits: [proportional], proposals: [stop_first, routing_mesh]}
+no_address: {traits: [proportional], proposals: [subnet]}
+no_image: {traits: [proportional], reason: no_change.no_image}
+unhealthy: {traits: [proportional], proposals: [start_period, tolerant_check]}
+missing_dependency: {traits: [proportional], proposals: [local_check, wait_for_needs, restart_policy],
+  reason: no_change.needs, findings: [start-needs-service, check-needs-service]}
 request_limit: {proposals: [no_recycling], findings: [request-limit-exits]}
-exit_code: {proposals: [restart_policy, rollback, enable_healthcheck, healthcheck], reason: no_change.exits}
-restart_policy: {proposals: [restart_policy], findings: [restart-attempts]}
-rejoin_failed: {reason: no_change.by_hand}
-permanent_fault: {traits: [lasting], reason: no_change.permanent_fault}
+exit_code: {traits: [proportional], proposals: [restart_policy, rollback, enable_healthcheck, healthcheck],
+  reason: no_change.exits}
+restart_policy: {traits: [proportional], proposals: [restart_policy], findings: [restart-attempts]}
+rejoin_failed: {traits: [proportional], reason: no_change.by_hand}
+permanent_fault: {traits: [proportional, lasting], reason: no_change.permanent_fault}
 run_ended: {reason: no_change.run_ended}
 no_network: {proposals: [attach_network]}
 two_copies: {proposals: [stop_first], findings: [update-overlap]}
@@ -100,31 +102,31 @@ slow_recovery: {proposals: [usual_heartbeat, usual_restart_delay, usual_grace_pe
   faster_balancer_check, faster_vrrp, heartbeat]}
 
 # Requests that fail during an event
-not_ready: {proposals: [enable_healthcheck, healthcheck], findings: [missing-healthcheck]}
-single_replica: {proposals: [start_first, one_at_a_time, spread, first_replica, second_replica, remove_constraints],
-  reason: no_change.one_task, findings: [single-replica, single-point.service]}
-task_stopped: {proposals: [detect_close, serve_after_sigterm, graceful_shutdown, one_at_a_time, faster_balancer_check,
-  proxy_retries, call_retries, routing_mesh, retries]}
-grace_period: {proposals: [grace_period]}
-undetected_node: {traits: [holds_workers], proposals: [usual_heartbeat, faster_active_check, proxy_retries, active_check,
-  usual_polling, balancer_check, faster_balancer_check, faster_vrrp, balancer_algorithm, entry_nodes, call_retries,
-  retries], reason: no_change.undetected}
-stale_backends: {proposals: [proxy_vip, serve_after_sigterm, resolve_again, any_address, poll_faster,
-  faster_active_check, active_check, proxy_retries]}
-dead_connection: {traits: [holds_workers], proposals: [close_on_timeout, client_options, call_timeouts, follow_primary,
-  no_retries, call_retries, nodes]}
-no_backend: {proposals: [first_replica, lenient_active_check, lenient_passive_check, start_first, one_at_a_time,
-  routing_mesh, call_retries]}
-no_entry_node: {proposals: [entry_nodes], reason: no_change.one_entry}
-missing_entry: {proposals: [call_retries, retries]}
-reconnect_backoff: {proposals: [shorter_backoff]}
-degraded_task: {proposals: [faster_active_check, active_check, passive_check, least_connections, call_timeouts,
-  call_retries, retries, queue_timeout, pool_timeout], reason: no_change.degraded}
-dockerd: {proposals: [balancer_check, faster_balancer_check, dns_cache, retries]}
-unreachable: {proposals: [balancer_check, routing_mesh]}
-stays_exited: {reason: no_change.by_hand}
-stale_endpoints: {reason: no_change.by_hand}
-old_address: {reason: no_change.by_hand}
+not_ready: {traits: [proportional], proposals: [enable_healthcheck, healthcheck], findings: [missing-healthcheck]}
+single_replica: {traits: [proportional], proposals: [start_first, one_at_a_time, spread, first_replica, second_replica,
+  remove_constraints], reason: no_change.one_task, findings: [single-replica, single-point.service]}
+task_stopped: {traits: [proportional], proposals: [detect_close, serve_after_sigterm, graceful_shutdown, one_at_a_time,
+  faster_balancer_check, proxy_retries, call_retries, routing_mesh, retries]}
+grace_period: {traits: [proportional], proposals: [grace_period]}
+undetected_node: {traits: [proportional, holds_workers], proposals: [usual_heartbeat, faster_active_check, proxy_retries,
+  active_check, usual_polling, balancer_check, faster_balancer_check, faster_vrrp, balancer_algorithm, entry_nodes,
+  call_retries, retries], reason: no_change.undetected}
+stale_backends: {traits: [proportional], proposals: [proxy_vip, serve_after_sigterm, resolve_again, any_address,
+  poll_faster, faster_active_check, active_check, proxy_retries]}
+dead_connection: {traits: [proportional, holds_workers], proposals: [close_on_timeout, client_options, call_timeouts,
+  follow_primary, no_retries, call_retries, nodes]}
+no_backend: {traits: [proportional], proposals: [first_replica, lenient_active_check, lenient_passive_check, start_first,
+  one_at_a_time, routing_mesh, call_retries]}
+no_entry_node: {traits: [proportional], proposals: [entry_nodes], reason: no_change.one_entry}
+missing_entry: {traits: [proportional], proposals: [call_retries, retries]}
+reconnect_backoff: {traits: [proportional], proposals: [shorter_backoff]}
+degraded_task: {traits: [proportional], proposals: [faster_active_check, active_check, passive_check, least_connections,
+  call_timeouts, call_retries, retries, queue_timeout, pool_timeout], reason: no_change.degraded}
+dockerd: {traits: [proportional], proposals: [balancer_check, faster_balancer_check, dns_cache, retries]}
+unreachable: {traits: [proportional], proposals: [balancer_check, routing_mesh]}
+stays_exited: {traits: [proportional], reason: no_change.by_hand}
+stale_endpoints: {traits: [proportional], reason: no_change.by_hand}
+old_address: {traits: [proportional], reason: no_change.by_hand}
 unexplained: {reason: no_change.unexplained}
 overload: {traits: [symptom, overload], proposals: &overload [start_first, one_at_a_time, no_retries, usual_heartbeat,
   usual_restart_delay, spread, spare_replicas, cpu_limit, workers, spines, nodes, queue_timeout]}
@@ -147,9 +149,9 @@ stop_grace_period: {proposals: [usual_grace_period, earlier_kill]}
 swarm.dispatcher_heartbeat: {proposals: [usual_heartbeat, heartbeat]}
 
 # Replica sets, jobs and sessions
-failover: {proposals: [faster_failover, follow_primary]}
+failover: {traits: [proportional], proposals: [faster_failover, follow_primary]}
 member_lost: {traits: [tasks_run], reason: no_change.members}
-no_primary: {reason: no_change.members}
+no_primary: {traits: [proportional], reason: no_change.members}
 data_lost: {traits: [tasks_run], reason: no_change.data_lost, outcome: data_lost,
   findings: [local-data, local-volume, no-data-volume, wrong-data-mount]}
 jobs_lost: {proposals: [job_delivery], findings: [job-loss], outcome: loses_jobs}

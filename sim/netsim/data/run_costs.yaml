@@ -15,7 +15,7 @@ connected_task_s: {value: 7.0e-3, unit: s, source: "fitted: the data plane remov
 session_s: {value: 1.0e-5, unit: s, source: "measured: opening and keeping one of 320,000 sessions", confidence: low}
 task_pool_s: {value: 4.0e-4, unit: s, source: "measured: setting up the pool of a proxy or a broker to one task, in a swarm with 5,000 of them", confidence: low}
 past_connection_s: {value: 1.0e-6, unit: s, source: "measured: replaying a connection that is still tracked when a run starts", confidence: low}
-failed_request_s: {value: 2.0e-4, unit: s, source: "estimated: the further time of a failed request and its cause, from one run in which 80,000 failed", confidence: low}
+failed_request_s: {value: 5.0e-5, unit: s, source: "estimated: the further time of a failed request and its cause, from five runs in which 14,000 to 130,000 failed", confidence: low}
 timer_s: {value: 1.0e-5, unit: s, source: "estimated: twice the 5 us that were measured for a SimPy timeout whose process does nothing", confidence: low}
 command_s: {value: 1.0e-5, unit: s, source: "assumed: a change that the control plane passes to the data plane costs as much as a timer", confidence: low}
 calculation_per_setup: {value: 0.25, unit: ratio, source: "measured: building a model and computing its demand, over the fixed cost of its run", confidence: low}

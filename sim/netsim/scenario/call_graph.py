@@ -246,6 +246,30 @@ def find_reachable(
     return reached
 
 
+def list_in_postorder(
+    roots: Iterable[_NodeT], follow: Callable[[_NodeT], Iterable[_NodeT]]
+) -> list[_NodeT]:
+    """Return the same nodes, each after those to which it leads, except for one step of a cycle.
+
+    It uses no recursion, because a chain of calls can be longer than Python's stack.
+    """
+    order: list[_NodeT] = []
+    seen: set[_NodeT] = set()
+    path: list[_NodeT] = []
+    pending = [iter(roots)]
+    while pending:
+        node = next((each for each in pending[-1] if each not in seen), None)
+        if node is None:
+            pending.pop()
+            order += path[-1:]
+            del path[-1:]
+        else:
+            seen.add(node)
+            path.append(node)
+            pending.append(iter(follow(node)))
+    return order
+
+
 def _resolve_calls(scenario: Scenario, caller: str) -> Iterator[Call]:
     base = scenario.get_endpoint_path(caller)
     for path, call in iter_calls(scenario.services.get(caller) or scenario.containers[caller]):

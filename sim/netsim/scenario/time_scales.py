@@ -3,7 +3,13 @@
 from __future__ import annotations
 
 from netsim.core.time_units import PS_PER_S
-from netsim.scenario.call_graph import AnyEdge, get_call_graph, iter_endpoint_calls
+from netsim.scenario.call_graph import (
+    AnyEdge,
+    CallGraph,
+    get_call_graph,
+    iter_endpoint_calls,
+    list_in_postorder,
+)
 from netsim.scenario.fan_out import get_fan_out
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.client import ClientSpec
@@ -19,14 +25,17 @@ MIN_RESPONSE_DEADLINE_PS = 30 * PS_PER_S
 MAX_RESPONSE_DEADLINE_PS = 3600 * PS_PER_S
 
 
-@cached_for_any_load
 def estimate_handling_ps(scenario: Scenario, endpoint: str, deviations: float = 0.0) -> float:
     """Return the time of an endpoint's slowest route, including the calls that it waits for.
 
     Each CPU time and I/O wait is taken `deviations` standard deviations above its mean. The result
     is 0 if there is no such service or container.
     """
+    return _estimate_all_handling_ps(scenario, deviations).get(endpoint, 0.0)
 
+
+@cached_for_any_load
+def _estimate_all_handling_ps(scenario: Scenario, deviations: float) -> dict[str, float]:
     def stretch(time: Distribution) -> float:
         return max(time.high, time.mean * (1 + deviations * time.cv))
 
@@ -35,23 +44,28 @@ def estimate_handling_ps(scenario: Scenario, endpoint: str, deviations: float = 
         name: scenario.get_external_rtt_ps(name) + stretch(spec.response_time)
         for name, spec in scenario.external.items()
     }
-
-    def visit(name: str) -> float:
-        if name in graph.handlers and name not in times_ps:
-            times_ps[name] = 0.0  # A cycle of calls is followed once.
-            times_ps[name] = max(
-                stretch(handler.cpu)
-                + stretch(handler.io_wait)
-                + sum(
-                    call.spec.count * max(visit(member.name) for member in call.serving)
-                    for call in graph.get_calls((name, index))
-                    if call.spec.wait
-                )
-                for index, handler in enumerate(graph.handlers[name])
+    for name in _list_callees_first(graph):
+        times_ps[name] = max(
+            stretch(handler.cpu)
+            + stretch(handler.io_wait)
+            + sum(
+                call.spec.count * max(times_ps.get(member.name, 0.0) for member in call.serving)
+                for call in graph.get_calls((name, index))
+                if call.spec.wait
             )
-        return times_ps.get(name, 0.0)
+            for index, handler in enumerate(graph.handlers[name])
+        )
+    return times_ps
 
-    return visit(endpoint)
+
+def _list_callees_first(graph: CallGraph) -> list[str]:
+    """Return the services and containers, each after those that it waits for, except in a cycle."""
+
+    def list_awaited(name: str) -> list[str]:
+        calls = (call for call in graph.calls_by_caller.get(name, ()) if call.spec.wait)
+        return [x for call in calls for x in call.callees if x in graph.handlers]
+
+    return list_in_postorder(graph.handlers, list_awaited)
 
 
 def estimate_response_ps(scenario: Scenario, path: PathTuple, deviations: float = 0.0) -> float:
@@ -107,19 +121,15 @@ def _estimate_retrying_ps(scenario: Scenario) -> int:
     graph = get_call_graph(scenario)
     times_ps: dict[str, int] = {}
 
-    def visit_edge(edge: AnyEdge) -> int:
-        behind_ps = max(map(visit_endpoint, edge.callees))
+    def estimate_ps(edge: AnyEdge) -> int:
+        behind_ps = max(times_ps.get(name, 0) for name in edge.callees)
         attempt_ps = edge.spec.timeout or behind_ps
         return edge.spec.retries.compute_last_start_ps(attempt_ps) + min(attempt_ps, behind_ps)
 
-    def visit_endpoint(name: str) -> int:
-        if name not in times_ps:
-            times_ps[name] = 0  # A cycle of calls is followed once.
-            calls = [call for call in graph.calls_by_caller.get(name, ()) if call.spec.wait]
-            times_ps[name] = max(map(visit_edge, calls), default=0)
-        return times_ps[name]
-
-    return max((visit_edge(edge) for edge in graph.edges if edge.spec.retries.max), default=0)
+    for name in _list_callees_first(graph):
+        calls = [call for call in graph.calls_by_caller.get(name, ()) if call.spec.wait]
+        times_ps[name] = max(map(estimate_ps, calls), default=0)
+    return max((estimate_ps(edge) for edge in graph.edges if edge.spec.retries.max), default=0)
 
 
 def count_requests_for_sizes(scenario: Scenario, workload: str) -> float:

@@ -8,7 +8,7 @@ from dataclasses import replace
 from functools import cache
 from typing import Any, NamedTuple
 
-from netsim.analysis.experiment.case import Case
+from netsim.analysis.experiment.case import Case, Extent
 from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Event, Experiment
@@ -52,7 +52,7 @@ def make_case_run(experiment: Experiment, errors: Errors, index: int = 0) -> Cas
     record, impact = _measure(errors)
     scenario = experiment.case.add_to(experiment.observed, 20 * made_up.S)
     record = replace(record, replication=index)
-    return CaseRun(scenario, record, impact, experiment.case, experiment.event.load_share)
+    return CaseRun(scenario, record, impact, experiment.case, experiment.event.extent.load_share)
 
 
 class ScriptedRunner(Runner):
@@ -70,7 +70,7 @@ class ScriptedRunner(Runner):
             record = self.no_fault or made_up.make_busy_run()
             return judge_runs(experiment, self.models.get(experiment.build()), [record])
         indexes = range(rule.runs if rule else 1)
-        script = (experiment.event.load_share < 1 and self.light_script) or self.script
+        script = (experiment.event.extent.load_share < 1 and self.light_script) or self.script
         runs = [make_case_run(experiment, script(experiment.case, k), k) for k in indexes]
         return Evidence(experiment, [], case_runs=runs)
 
@@ -114,7 +114,7 @@ def add_runs(
     after: list[ThresholdResult] | None = None,
 ) -> CaseSeries:
     """Give a case some runs. `after` are the checks of the state that they leave."""
-    experiment = series.peak.during(series.case, load_share=load_share)
+    experiment = series.peak.during(series.case, Extent(load_share))
     runs = [make_case_run(experiment, each, index) for index, each in enumerate(errors)]
     tail = Evidence(experiment, after) if after else None
     series.add(Evidence(experiment, [], case_runs=runs, tail=tail))

@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 
 from netsim.analysis.answer.plan import simulate_matrix
+from netsim.analysis.experiment.case import Extent
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
@@ -58,7 +59,7 @@ def screen(text: str = SWARM, seed: int = 1, **values: str) -> FailureMatrix:
 
 def simulate(matrix: FailureMatrix, label: str, load_share: float = 1) -> CaseSeries:
     series = replace(next(each for each in matrix.series if each.case.label.startswith(label)))
-    series.add(matrix.runner.decide(series.peak.during(series.case, load_share=load_share)))
+    series.add(matrix.runner.decide(series.peak.during(series.case, Extent(load_share))))
     return series
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from netsim.analysis.experiment.case import Case
 from netsim.analysis.failures import cases
-from netsim.analysis.failures.classes import split_by_traffic
+from netsim.analysis.failures.alike import split_by_stake
 from netsim.analysis.failures.resolving import find_same_case
 from netsim.analysis.failures.screening import Prediction, Screener
 from netsim.analysis.failures.zero_failure import count_zero_failure_runs
@@ -188,7 +188,7 @@ def test_node_that_receives_the_external_traffic_is_its_own_case(values: Values)
 
 
 def test_class_has_at_least_half_of_the_traffic_of_its_busiest_member() -> None:
-    groups = split_by_traffic({"a": 49, "b": 100, "c": 50, "d": 30, "e": 24})
+    groups = split_by_stake({"a": 49, "b": 100, "c": 50, "d": 30, "e": 24})
 
     assert list(groups) == [["b", "c"], ["a", "d"], ["e"]]
 

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 
+from netsim.analysis.experiment.case import Extent
 from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.failures import schedule
 from netsim.analysis.failures.matrix import FailureMatrix
@@ -53,7 +54,7 @@ def list_methods(matrix: FailureMatrix) -> dict[str, str]:
 @pytest.fixture
 def _light(monkeypatch: pytest.MonkeyPatch) -> None:
     """Make the rows as costly as in a large swarm, where each gets a tenth of the load."""
-    monkeypatch.setattr(schedule, "fit_load_share", lambda *_: 0.1)
+    monkeypatch.setattr(schedule, "choose_extent", lambda *_: Extent(0.1))
 
 
 def harm_web_most(case, _index) -> Errors:

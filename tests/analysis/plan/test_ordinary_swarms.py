@@ -9,9 +9,9 @@ import pytest
 
 import netsim
 from netsim.analysis.loading import loads
-from netsim.analysis.recommend.node_counts import add_nodes, remove_nodes
+from netsim.analysis.recommend.node_counts import add_nodes
 from netsim.api.plan import Plan
-from netsim.scenario.node_removal import choose_nodes_to_remove
+from netsim.scenario.node_removal import choose_nodes_to_remove, remove_nodes
 
 #: The load needs half a core, so one node is enough.
 THREE_MANAGERS = """netsim: 1

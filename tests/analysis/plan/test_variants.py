@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from netsim.analysis.loading import loads
-from netsim.analysis.recommend.node_counts import remove_nodes, resize_group
+from netsim.analysis.recommend.node_counts import resize_group
 from netsim.network.build import build_model
 from netsim.network.model.problems import ModelError
-from netsim.scenario.node_removal import choose_nodes_to_remove
+from netsim.scenario.node_removal import choose_nodes_to_remove, remove_nodes
 
 #: The scenario refers to w-2, w-4 and w-5 by name. w-1 and w-3 are equivalent, both in zone a.
 SCENARIO = loads("""netsim: 1

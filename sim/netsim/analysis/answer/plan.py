@@ -15,7 +15,11 @@ from netsim.analysis.answer.guesses import GUESSES
 from netsim.analysis.answer.max_load import MAX_LOAD
 from netsim.analysis.answer.node_loss import NODE_LOSS
 from netsim.analysis.answer.other_values import OTHER_VALUES
-from netsim.analysis.answer.possible_problems import POSSIBLE_PROBLEMS, seek_row_recommendations
+from netsim.analysis.answer.possible_problems import (
+    POSSIBLE_PROBLEMS,
+    list_first_searched_row,
+    seek_row_recommendations,
+)
 from netsim.analysis.answer.present_problems import FINAL_STATE, PRESENT_PROBLEMS
 from netsim.analysis.answer.redundancy import REDUNDANCY
 from netsim.analysis.answer.saving import SAVING
@@ -120,6 +124,7 @@ def run_steps(
 
     if POSSIBLE_PROBLEMS in steps:
         answer.prefetch = prefetch
+        answer.list_quoted_rows = partial(list_first_searched_row, answer)
     for is_parallel, group in groupby(steps, (*_BESIDE_MATRIX, *MATRIX_STEPS).__contains__):
         found = list(group)
         if not (is_parallel and _may_start_matrix_early(answer)):

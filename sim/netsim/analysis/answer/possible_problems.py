@@ -5,12 +5,14 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator, Sequence
 from functools import partial
+from itertools import islice
 
 from netsim.analysis.answer.max_load import MAX_LOAD, estimate_trial_work_s
 from netsim.analysis.answer.recommendations import Search, seek_recommendations
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.experiment.budget import Share
+from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.recommend.catalog import explain_lack_of_change
 from netsim.analysis.recommend.load import CapacityLimit, iter_headroom_recommendations
 from netsim.analysis.recommend.matrix_rows import (
@@ -82,6 +84,12 @@ def _iter_rows(answer: Answer) -> Iterator[Search]:
             tried.append(row)
         if answer.summary.problems[-1].cures:
             max_improved = max(max_improved or 0.0, row.failed)
+
+
+def list_first_searched_row(answer: Answer) -> list[CaseSeries]:
+    """Return the row for which changes are tried first, if there is one."""
+    rows = (row for row in _list_rows(answer) if not row.is_external and _is_wanted(row, (), 1))
+    return [row.series for row in islice(rows, 1)]
 
 
 def _explain_first_row(answer: Answer) -> None:

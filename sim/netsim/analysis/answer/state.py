@@ -14,6 +14,7 @@ from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import PROBE, StoppingRule
 from netsim.analysis.failures.matrix import FailureMatrix
 from netsim.analysis.failures.selection import EventPattern
+from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.failures.thresholds import has_matrix_thresholds
 from netsim.analysis.recommend.load import CapacityLimit
 from netsim.core.cause import Cause
@@ -39,6 +40,7 @@ class Answer:
         events: If given, only these events get a row.
         on_row: See `FailureMatrix`.
         prefetch: Asks a runner for the runs that the steps after the matrix will probably need.
+        list_quoted_rows: Returns the rows of the matrix whose figures a later step will quote.
         verdict: The evidence of `Runner.iter_verdict`.
         summary: The conclusions so far, without the failure matrix and the defaults.
         limits: The max load, and then that without the workloads which fail at any load.
@@ -58,6 +60,7 @@ class Answer:
     events: Sequence[EventPattern] = ()
     on_row: Callable[[FailureImpact, int, int], None] | None = None
     prefetch: Callable[[Runner], None] = lambda runner: None
+    list_quoted_rows: Callable[[], Sequence[CaseSeries]] = list
     verdict: list[Evidence] = field(default_factory=list)
     summary: Summary = field(default_factory=Summary)
     limits: list[CapacityLimit] = field(default_factory=list)

@@ -47,7 +47,7 @@ class EventSampler:
         self._store = store
         self._experiment = experiment
         self._event = event
-        is_whole = event.load_share == 1 and not event.case.left_out
+        is_whole = event.extent.load_share == 1 and not event.case.left_out
         self._model = model if is_whole else replace(model, scenario=experiment.observed)
         self._rule = rule
         self._job = store.create_job(experiment, model)._replace(engine="fast")
@@ -79,7 +79,7 @@ class EventSampler:
             case.label,
             case.subject,
             case.has_leader,
-            self._event.load_share,
+            *self._event.extent,
             tuple(self._model.scenario.thresholds),
             self._model.scenario.has_implicit_thresholds,
             self._experiment.scenario.duration,
@@ -93,7 +93,7 @@ class EventSampler:
             simulate=partial(self._simulate_variant, self._job._replace(end_key=end_key), index),
             judge=partial(judge_window, self._experiment.scenario.duration),
             full_load=self._experiment.loaded,
-            load_share=self._event.load_share,
+            extent=self._event.extent,
         )
         run_key = (self._scenario_key, self._job.seed, index, end_key)
         return self._store.get_or_create_run(run_key, self._model, observation.observe)

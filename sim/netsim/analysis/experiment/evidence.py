@@ -29,6 +29,8 @@ class Evidence:
         batches: The number of runs each time they were judged.
         longer: The longer runs from which the default checks are, if these ended too soon.
         tail: The evidence of the last parts of `case_runs`, unless work keeps failing in one.
+        survivors: If `tail` exceeds a table or a range of ports, which takes minutes to fill: the
+            evidence of the remaining nodes from a steady start.
     """
 
     experiment: Experiment
@@ -39,6 +41,7 @@ class Evidence:
     batches: Sequence[int] = ()
     longer: Evidence | None = None
     tail: Evidence | None = None
+    survivors: Evidence | None = None
 
     @property
     def records(self) -> Sequence[RunRecord]:

@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from statistics import fmean
 
+from netsim.analysis.experiment.case import WHOLE
 from netsim.analysis.experiment.evidence import Evidence, find_worst, select_peaks
 from netsim.analysis.experiment.experiment import Event, Experiment, describe_window
 from netsim.analysis.experiment.models import describe_invalid_scenario
@@ -117,7 +118,7 @@ def judge_event_runs(
     """Return the evidence of runs during a crash, update or drain. Light ones get no checks."""
     checks: list[ThresholdResult] = []
     tail = None
-    if event.load_share == 1:
+    if event.extent == WHOLE:
         tail = _judge_tails(experiment, model, runs)
         checks += _find_failed_recovery_checks(model, runs)
         if event.is_lossless:

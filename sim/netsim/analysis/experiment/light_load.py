@@ -1,7 +1,8 @@
 """Runs an event at a share of the load, and scales its failures back up.
 
-Requests are independent until they wait for each other, so the same fraction of them fails at any
-load below saturation. `failures/validity` tests whether that held. Such a run never passes a check.
+Only the failures of a cause that is declared `proportional` are scaled. The others keep their
+count, and `failures/validity` has the row repeated if they matter, or if the full load could fill
+something up. Such a run never passes a check.
 """
 
 from __future__ import annotations
@@ -22,7 +23,6 @@ from netsim.results.impact.recovery import MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS
 from netsim.results.records.accounts import BACKGROUND_KINDS
 from netsim.results.records.run_record import JobInterruption, RunRecord
 from netsim.results.schema.place import Place
-from netsim.scenario.call_graph import iter_endpoint_calls
 from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.load_factor import list_request_workloads
 from netsim.scenario.problems import PathTuple
@@ -42,19 +42,14 @@ def list_thinned_workloads(scenario: Scenario, share: float) -> list[str]:
     return [*list_request_workloads(scenario), *many]
 
 
-def thin_limits(scenario: Scenario, share: float) -> Scenario:
-    """Return a scenario with a share of the pools and rate limits that serve its requests."""
+def thin_pools(scenario: Scenario, share: float) -> Scenario:
+    """Return a scenario whose workloads have a share of their pools, as fewer clients would."""
     values: dict[PathTuple, Any] = {}
     for name in list_request_workloads(scenario):
         policy = scenario.load[name].connection
         if policy.pool and not (policy.is_channel or policy.reuse_interval):
             size = max(round(share * policy.pool), min(policy.pool, MIN_POOL_SIZE))
             values["load", name, "connection"] = policy.replace(pool=size)
-    limits = [(path, call.rate_limit) for path, _, call in iter_endpoint_calls(scenario)]
-    external = [(("external", name), x.rate_limit) for name, x in scenario.external.items()]
-    for path, limit in (*limits, *external):
-        if limit:
-            values[*path, "rate_limit", "rate"] = share * limit.rate
     return replace_values(scenario, values)
 
 
@@ -91,7 +86,7 @@ def measure_scaled_impact(
 
     def scale(place: Place, harm: Harm) -> Harm:
         own_share = measure_share(full, light, place, share)
-        if any(each.failure.is_per_connection for each in harm.losses):
+        if not all(each.failure.grows_with_load for each in harm.losses):
             history = History.from_record(record.workloads[place.name])
             harm = _shorten_outages(harm, history, own_share)
             harm = _use_up_dead_connections(harm, harm.losses, history.bucket_ps)
@@ -103,7 +98,7 @@ def measure_scaled_impact(
         return _scale_harm(harm, 1 / own_share)
 
     impact = measure_client_impact(record, 0, scale)
-    jobs = [_scale_jobs(each, 1 / share) for each in impact.interruptions.get("queue", ())]
+    jobs = [scale_jobs(each, 1 / share) for each in impact.interruptions.get("queue", ())]
     sessions = [
         each.scale_to(full.sessions[each.workload].sessions or 1)
         for each in impact.interruptions.get("session", ())
@@ -113,8 +108,8 @@ def measure_scaled_impact(
 
 
 def _shorten_outages(harm: Harm, history: History, share: float) -> Harm:
-    """Return a harm in which dead connections weigh as little as among the full load."""
-    own = sum(x.by_bucket * (share if x.failure.is_per_connection else 1) for x in harm.losses)
+    """Return a harm in which unscaled failures weigh as little as among the full load."""
+    own = sum(x.by_bucket * (1 if x.failure.grows_with_load else share) for x in harm.losses)
     start_ps = min((first_ps for first_ps, _ in harm.outages_ps), default=0)
     end_ps = len(history.demand) * history.bucket_ps
     outages_ps = history._replace(unserved=np.asarray(own)).list_outages_ps(start_ps, end_ps)
@@ -138,13 +133,13 @@ def _use_up_dead_connections(harm: Harm, losses: Sequence[Loss], bucket_ps: int)
 
 
 def _scale_harm(harm: Harm, factor: float) -> Harm:
-    """Scale what grows with the load. A kept connection of a call is found dead only once."""
-    losses = [x if x.failure.is_per_connection else x.weigh(factor) for x in harm.losses]
+    losses = [x.weigh(factor) if x.failure.grows_with_load else x for x in harm.losses]
     failed = sum(each.total for each in losses) if losses else factor * harm.failed
     return harm._replace(failed=failed, losses=losses, rate_per_s=factor * harm.rate_per_s)
 
 
-def _scale_jobs(jobs: JobInterruption, factor: float) -> JobInterruption:
+def scale_jobs(jobs: JobInterruption, factor: float) -> JobInterruption:
+    """Return the interruption of a multiple of the jobs."""
     if jobs.is_assumed:  # The consumer was taken to be full, whatever the load is.
         return jobs
     return replace(

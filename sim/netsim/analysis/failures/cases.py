@@ -13,11 +13,12 @@ from __future__ import annotations
 
 import math
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Sequence
+from dataclasses import replace
 from itertools import combinations_with_replacement
 
 from netsim.analysis.experiment.case import Case, list_managers
-from netsim.core.criteria import MIN_SIGNIFICANT_Z_SCORE
+from netsim.analysis.failures.alike import group_equal_nodes
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
@@ -25,7 +26,6 @@ from netsim.network.demand import compute_demand
 from netsim.network.flows import list_flows
 from netsim.network.model.entities import Model
 from netsim.network.model.fabric import group_nodes_by_zone
-from netsim.network.model.ranking import matches_constraint
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.failure_matrix import ALL_NODES_TARGET, LEADER_TARGET, FailureCase
@@ -44,8 +44,6 @@ from netsim.scenario.schema.targets import Selector
 from netsim.scenario.unknowns import is_assumed_external
 from netsim.scenario.validation.unsupported import iter_features_unsupported_with_task_changes
 
-#: Nodes are not equivalent if a service clearly gets this many times the traffic on one of them.
-MAX_EQUIVALENT_TRAFFIC_RATIO = 1.25
 #: More sets of nodes that crash together would take hours to simulate.
 MAX_NODE_SETS = 500
 #: An external service hangs for this many times as long as its callers keep trying, within limits.
@@ -103,9 +101,9 @@ def list_node_failures(
     tasks_by_node: dict[str, Counter[str]] = defaultdict(Counter)
     for task in model.tasks.values():
         tasks_by_node[task.node.name][task.endpoint] += 1
-    alike = group_nodes_by_role(model, tasks_by_node, with_constraints=size > 1, named=named)
+    alike = group_equal_nodes(model, baseline, with_constraints=size > 1, named=named)
     cases = []
-    for groups in combinations_with_replacement(_split_by_traffic(alike, model, baseline), size):
+    for groups in combinations_with_replacement(alike, size):
         nodes = [node for group, n in Counter(groups).items() for node in group[:n]]
         if len(nodes) < size:
             continue
@@ -242,69 +240,15 @@ def explain_lost_quorum(managers: Collection[str], down: Collection[str]) -> Mes
     )
 
 
-def group_nodes_by_role(
-    model: Model,
-    tasks: dict[str, Counter[str]],
-    *,
-    with_constraints: bool,
-    named: Collection[str] = (),
-) -> list[list[str]]:
-    """Group the nodes of a node group that run the same `tasks` and get external traffic alike.
-
-    A node that a workload names, directly or through a task, is in a group of its own, as is the
-    node of a replica set's primary, and a `named` one. `with_constraints` also separates nodes that
-    meet different placement constraints, as one could take over the tasks of another failed node.
-    """
-    scenario = model.scenario
-    services = scenario.services.values() if with_constraints else ()
-    rules = {rule for service in services for rule in service.placement.constraints}
-    entries = model.entry_nodes()
-    is_failover = model.outside.load_balancer.effective_algorithm == "first"
-    special = {
-        model.tasks[name].node.name if name in model.tasks else name
-        for load in scenario.workloads.values()
-        for target in load.to.members
-        for name in (load.from_, target.host, target.node)
-    }
-    primaries = map(model.list_initial_primaries, scenario.replica_sets)
-    special |= {*named, *(task.node.name for tasks in primaries for task in tasks)}
-    receivers = set(entries[:1] if is_failover else entries)
-    store = scenario.list_cluster_store_nodes() if scenario.cluster_store else ()
-    voters = {*store, *list_managers(model)}
-    groups: dict[object, list[str]] = defaultdict(list)
-    for name, node in model.nodes.items():
-        role = (node.group, name in voters, name in receivers, name in special and name)
-        met = frozenset(rule for rule in rules if matches_constraint(node, rule))
-        groups[role, met, frozenset(tasks[name].items())].append(name)
-    return list(groups.values())
+def merge_cases(cases: Sequence[Case]) -> Case:
+    """Return the first case, with the members of the others among its equivalents."""
+    row = cases[0].description
+    others = (*row.equivalent, *(name for case in cases[1:] for name in case.members))
+    return replace(cases[0], description=row.model_copy(update={"equivalent": others}))
 
 
-def _split_by_traffic(
-    groups: list[list[str]], model: Model, baseline: RunRecord
-) -> Iterator[tuple[str, ...]]:
-    """Split groups of nodes so that each service has similar traffic on all nodes of a group.
-
-    Long-lived connections can send all requests of a service to one of its tasks.
-    """
-    traffic: dict[str, Counter[str]] = defaultdict(Counter)
-    for name, task in model.tasks.items():
-        traffic[task.node.name][task.endpoint] += count_task_requests(baseline, name) + sum(
-            each.connections_by_task.get(name, 0) for each in baseline.sessions.values()
-        )
-    for nodes in groups:
-        while nodes:
-            first = traffic[nodes[0]]
-            same = [n for n in nodes if all(_is_similar(first[s], traffic[n][s]) for s in first)]
-            nodes[:] = [node for node in nodes if node not in same]
-            yield tuple(same)
-
-
-def _is_similar(*counts: int) -> bool:
-    noise = MIN_SIGNIFICANT_Z_SCORE * math.sqrt(sum(counts))
-    return max(counts) <= MAX_EQUIVALENT_TRAFFIC_RATIO * min(counts) + noise
-
-
-def count_task_requests(record: RunRecord, task: str) -> int:
-    """Return the number of requests and jobs that a task began to serve in a run."""
-    pool = record.resources.get(f"{task}/workers")
-    return pool.waits if pool else 0
+def count_occurrences(model: Model, case: Case) -> float:
+    """Return the members of a case, each weighted by its chance to have the case's Raft role."""
+    managers = set(list_managers(model))
+    chance = len(managers.intersection(case.nodes)) / (len(managers) or 1)
+    return len(case.members) * (chance if case.has_leader else 1 - chance)

@@ -1,13 +1,19 @@
-"""Chooses how much of the load the first run of each case has, and estimates its work."""
+"""Chooses how much of each case its first run has, and estimates the work of a run.
+
+A case has the full rate of the workloads that reach it, and all of its steps, as far as that takes
+at most twice the work of its light run.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from weakref import WeakKeyDictionary
 
+from netsim.analysis.experiment.case import WHOLE, Extent
 from netsim.analysis.experiment.observation import choose_window_s
 from netsim.analysis.experiment.run_length import estimate_longest_pool_cycle_s
-from netsim.analysis.failures.screening import Screener
+from netsim.analysis.experiment.step_sample import choose_step_sample
+from netsim.analysis.failures.screening import NEARLY_FULL, Screener
 from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.failures.validity import NEAR_SATURATION
 from netsim.core.time_units import PS_PER_S
@@ -18,8 +24,10 @@ from netsim.simulation.runner.work import RunSize, measure_run
 LOAD_SHARES = (0.25, 0.1, 0.05, 0.02, 0.01)
 #: A light run keeps this many requests a second, so that it sees an outage of a few percent.
 MIN_LIGHT_RPS = 50
-#: A run is not made lighter unless that leaves at most this part of its work.
+#: The rows get no smaller share unless that leaves at most this part of their work.
 MAX_WORK_FRACTION = 0.9
+#: A row gets the full load if that takes at most this multiple of the work of a light run.
+MAX_FULL_RATE_COST = 2
 #: Hundreds of cases can share a screener, and this takes time for each of hundreds of workloads.
 _NO_FAULT_RUNS = WeakKeyDictionary[Screener, tuple[RunSize, float]]()
 
@@ -32,24 +40,34 @@ def choose_load_share(cases: Sequence[CaseSeries], max_work_s: float) -> float:
     for lighter in LOAD_SHARES:
         if work_s <= max_work_s or lighter * load_rps < MIN_LIGHT_RPS:
             break
-        lighter_s = sum(estimate_work_s(series, lighter) for series in cases)
+        lighter_s = sum(estimate_work_s(series, Extent(lighter)) for series in cases)
         if lighter_s <= MAX_WORK_FRACTION * work_s:
             share, work_s = lighter, lighter_s
     return share
 
 
-def fit_load_share(series: CaseSeries, load_share: float) -> float:
-    """Return the share for the first run of one case, given that of the matrix.
+def choose_extent(series: CaseSeries, load_share: float) -> Extent:
+    """Return how much of a case its first run has, given the share of the matrix."""
+    if load_share == 1:
+        return WHOLE
+    if series.case.subject in series.screener.unreached:  # It shows nothing at any load.
+        return Extent(LOAD_SHARES[-1])
+    step_share = _measure_step_share(series)
+    # A sample gets more of the load, so that it sees as many failures.
+    shares = (each for each in LOAD_SHARES if each * step_share <= load_share)
+    light = Extent(max(shares, default=load_share), is_sampled=step_share < 1)
+    max_work_s = MAX_FULL_RATE_COST * estimate_work_s(series, light)
+    extents = (WHOLE, light._replace(load_share=1.0), light)
+    return next(each for each in extents if estimate_work_s(series, each) <= max_work_s)
 
-    The case of a rare workload takes hardly longer at the full load. That of a service which no
-    request reaches shows nothing at any load.
-    """
-    if load_share < 1 and series.case.subject in series.screener.unreached:
-        return LOAD_SHARES[-1]
-    is_worthwhile = estimate_work_s(series, load_share) <= MAX_WORK_FRACTION * estimate_work_s(
-        series
-    )
-    return load_share if is_worthwhile else 1.0
+
+def _measure_step_share(series: CaseSeries) -> float:
+    """Return the share of the steps in a sample. The backlog of a tight update adds up."""
+    is_tight = series.prediction.screening.utilization >= NEARLY_FULL
+    if is_tight and not series.case.drained:
+        return 1.0
+    sample = choose_step_sample(series.screener.model, series.case)
+    return sample.share if sample else 1.0
 
 
 def list_unrelated_workloads(series: CaseSeries) -> tuple[str, ...]:
@@ -69,12 +87,14 @@ def list_unrelated_workloads(series: CaseSeries) -> tuple[str, ...]:
     return tuple(name for name in names if name not in related)
 
 
-def estimate_work_s(series: CaseSeries, load_share: float = 1.0) -> float:
+def estimate_work_s(series: CaseSeries, extent: Extent = WHOLE) -> float:
     """Return the expected work of one run of a case."""
     size, watched_s = _measure_no_fault_run(series)
+    load_share = extent.load_share
+    step_share = _measure_step_share(series) if extent.is_sampled else 1.0
     is_hastened = load_share < 1 and series.case.subject in series.screener.unreached
     length_s = series.screener.settling_s + watched_s
-    length_s += 0 if is_hastened else series.prediction.duration_s
+    length_s += 0 if is_hastened else step_share * series.prediction.duration_s
     if series.figure_runs and series.row.is_ongoing:  # It waits for every timer at any load.
         length_s = max(length_s, series.figure_runs[-1].record.simulated_ps / PS_PER_S)
     requests = series.screener.traffic.requests_by_workload
@@ -85,7 +105,7 @@ def estimate_work_s(series: CaseSeries, load_share: float = 1.0) -> float:
         past_connections=round(share * size.past_connections),
         length_s=length_s,
         has_control_plane=True,
-        started_tasks=_count_started_tasks(series),
+        started_tasks=round(step_share * _count_started_tasks(series)),
     )
     return size.work_s
 

@@ -62,6 +62,8 @@ def build_failure_matrix_row(
         cause = ending.outcome_cause or next(iter(event.other_causes), None)
         fields |= dict(EventCauses.without_failures(cause, None))
     fields |= ending.to_row_fields()
+    if sample := runs[0].sample:
+        fields |= {"steps": (sample.steps, sample.all_steps), "simulated_fraction": sample.share}
     return FailureImpact(
         **dict(case.description),
         **fields,
@@ -117,7 +119,7 @@ def estimate_failures(
     """Return the mean number of failures at some places, with its range."""
     harms = [[x for place, x in run.impact.harms.items() if is_counted(place)] for run in runs]
     failed = [sum(each.failed for each in run) for run in harms]
-    return _estimate(failed, sum(failed), 1 / runs[0].load_share, runs)
+    return _estimate(failed, sum(failed), 1 / runs[0].counted_share, runs)
 
 
 def _measure_timer_spread(run: CaseRun) -> float:
@@ -178,7 +180,7 @@ def _estimate(
             interval if no request failed.
         runs: The runs. If they are too few for a t interval, their timers give the spread.
     """
-    count *= runs[0].load_share  # Only the requests that were simulated narrow it.
+    count *= runs[0].counted_share  # Only the requests that were simulated narrow it.
     mean = SampledEstimate.from_samples(samples)
     unit = (sum(samples) / count if count and sum(samples) else resolution) / len(samples)
     low_count, high_count = compute_poisson_interval(count if any(samples) else 0)

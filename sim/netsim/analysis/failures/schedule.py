@@ -1,12 +1,12 @@
 """Gives every class of events a run. The budget chooses how heavy the runs are.
 
-1. Each case gets a first run. If they do not all fit, they have the same share of the load. If
-   even that exceeds the whole budget, events get `stand_ins`.
-2. A light run that `validity` doubts is repeated at the full load. If the two agree, the repeat
-   also clears the rows that have the same doubt, and go no further.
-3. The loss of a zone is also tested with the Raft leader in it, unless its outage lasts anyway.
-4. The first row is repeated at the full load, as is any that then takes its place.
-5. Rows are averaged over further runs, as far as that is cheap.
+1. Each case gets a first run, of the `extent` that it can afford. If even these exceed the whole
+   budget, events get stand-ins. The loss of a zone is also tested with the Raft leader in it,
+   unless its outage lasts anyway.
+2. Every row that `validity` doubts is repeated at the full load, and so is the first row. If a
+   repeat agrees with its light run, it also clears the rows with the same doubt that go no further.
+   Only beyond `Effort.budget_tasks` can the budget leave a row in doubt.
+3. Rows are averaged over further runs, as far as that is cheap.
 
 Decisions read only the work of the matrix, and the runs of a batch are chosen before any starts.
 The result is therefore the same with any number of jobs, whichever other steps run.
@@ -22,21 +22,22 @@ from itertools import accumulate, chain, zip_longest
 from typing import get_args
 
 from netsim.analysis.experiment.budget import FRACTIONS, Share
+from netsim.analysis.experiment.case import WHOLE, Extent
 from netsim.analysis.experiment.effort import EFFORTS
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import RUNS_TO_AVERAGE, StoppingRule
-from netsim.analysis.failures.extent import choose_load_share, estimate_work_s, fit_load_share
-from netsim.analysis.failures.matrix import FailureMatrix
+from netsim.analysis.failures.alike import STAND_IN_RATIOS
+from netsim.analysis.failures.extent import choose_extent, choose_load_share, estimate_work_s
+from netsim.analysis.failures.matrix import FailureMatrix, choose_stand_ins
 from netsim.analysis.failures.series import CaseSeries
-from netsim.analysis.failures.stand_ins import STAKE_RATIOS, find_stand_ins
 from netsim.analysis.failures.thresholds import count_needed_runs, count_wanted_runs
-from netsim.analysis.failures.validity import Doubt, list_doubts
+from netsim.analysis.failures.validity import Doubt, find_hot_spots, list_doubts
 from netsim.core.grouping import group_by_key
 from netsim.core.missing_parts import contain_errors
 from netsim.results.schema.failure_matrix import CaseKind
 
-#: The most repeats that are chosen at once. It is fixed, so that no result depends on the cores.
-BATCH_SIZE = 2
+#: The most further runs that are chosen at once. No result may depend on the number of cores.
+BATCH_SIZE = 8
 #: Only the largest budget limits the runs that a threshold or an option asks for.
 MAX_REQUESTED_WORK_S = EFFORTS["full"].budget_s
 
@@ -46,10 +47,12 @@ def simulate_all_rows(
     *,
     at_full_load: bool = False,
     later: Callable[[Runner], None] = lambda runner: None,
+    list_quoted: Callable[[], Sequence[CaseSeries]] = list,
 ) -> None:
     """Give each case a figure. Beyond `Effort.budget_tasks`, some may be left over.
 
-    The repeats leave workers idle, which start on the runs of what comes `later`.
+    The repeats leave workers idle, which start on the runs of what comes `later`. Like the
+    first row, those whose figures that will quote get the full load.
     """
     effort = matrix.runner.effort
     if at_full_load or effort.is_thorough:
@@ -58,20 +61,12 @@ def simulate_all_rows(
     lacking = _sort_by_kind(series for series in matrix.series if not series.during)
     lacking = _select_affordable(matrix, lacking)
     share = choose_load_share(lacking, effort.rows_s)
-    twins = _pair_zones_with_leader(lacking) if share < 1 else {}
-    _simulate_first_runs(matrix, [series for series in lacking if series not in twins], share)
-    matrix.runner.prefetch_during(partial(_refine, matrix, twins, share), later)
+    _simulate_first_runs(matrix, lacking, share)
+    matrix.runner.prefetch_during(partial(_refine, matrix, list_quoted), later)
 
 
-def _refine(matrix: FailureMatrix, twins: Mapping[CaseSeries, CaseSeries], share: float) -> None:
-    repeats = _Repeats(matrix)
-    repeats.run()
-    for with_leader, without in twins.items():
-        if without.row.is_ongoing:  # An election adds nothing to that.
-            matrix.merge(with_leader, without)
-    _simulate_first_runs(matrix, [series for series in twins if series in matrix.series], share)
-    repeats.run()
-    _repeat_first_row(matrix)
+def _refine(matrix: FailureMatrix, list_quoted: Callable[[], Sequence[CaseSeries]]) -> None:
+    _Repeats(matrix, list_quoted).run()
     _average_rows(matrix)
 
 
@@ -97,23 +92,28 @@ def _take_within(cases: Sequence[CaseSeries], max_work_s: float) -> list[CaseSer
     return [series for series, sum_s in zip(cases, sums_s, strict=True) if sum_s <= max_work_s]
 
 
-def _simulate(matrix: FailureMatrix, series: CaseSeries, load_share: float) -> None:
+def _simulate(matrix: FailureMatrix, series: CaseSeries, extent: Extent) -> None:
     """Add one run to a case. An internal error leaves the other rows as they are."""
-    experiment = series.peak.during(series.case, load_share=load_share)
+    experiment = series.peak.during(series.case, extent)
     rule = StoppingRule.exactly(len(series.runs) + 1)
     with contain_errors("step", "figures"):
         series.add(matrix.runner.decide(experiment, rule))
         matrix.finish_run(series)
 
 
-def _add_plain_runs(matrix: FailureMatrix, cases: Sequence[CaseSeries]) -> None:
-    def add(series: CaseSeries) -> None:
-        _simulate(matrix, series, 1.0)
-        if series.case.left_out and series.runs and list_doubts(series):
-            _include_all_workloads(series)
-            _simulate(matrix, series, 1.0)
+def _simulate_validly(matrix: FailureMatrix, series: CaseSeries, extent: Extent) -> None:
+    """Add a run, and one with the steps or the workloads that it should not have left out."""
+    _simulate(matrix, series, extent)
+    if any(run.sample and run.leaves_harm for run in series.figure_runs):
+        extent = extent._replace(is_sampled=False)
+        _simulate(matrix, series, extent)
+    if series.case.left_out and series.has_full_rate and list_doubts(series):
+        _include_all_workloads(series)
+        _simulate(matrix, series, extent)
 
-    matrix.runner.map(add, cases)
+
+def _add_plain_runs(matrix: FailureMatrix, cases: Sequence[CaseSeries]) -> None:
+    matrix.runner.map(partial(_simulate_validly, matrix, extent=WHOLE), cases)
 
 
 def _include_all_workloads(series: CaseSeries) -> None:
@@ -128,15 +128,17 @@ def _select_affordable(matrix: FailureMatrix, cases: Sequence[CaseSeries]) -> li
     """
     effort = matrix.runner.effort
     share = choose_load_share(cases, effort.rows_s)
-    work_s = {series: estimate_work_s(series, fit_load_share(series, share)) for series in cases}
+    work_s = {series: estimate_work_s(series, choose_extent(series, share)) for series in cases}
     stand_ins = {series: series for series in cases}
-    for ratio in STAKE_RATIOS:
+    for ratio in STAND_IN_RATIOS:
         if sum(work_s[x] for x in cases if stand_ins[x] is x) > effort.budget_s:
-            stand_ins = find_stand_ins(cases, ratio)
+            stand_ins = choose_stand_ins(cases, ratio)
     matrix.use_stand_ins(stand_ins)
     cases = [series for series in cases if stand_ins[series] is series]
-    is_promised = all(len(x.screener.model.tasks) <= effort.budget_tasks for x in cases)
-    if is_promised or sum(map(work_s.__getitem__, cases)) <= effort.budget_s:
+    if (
+        _is_complete_answer_promised(matrix)
+        or sum(map(work_s.__getitem__, cases)) <= effort.budget_s
+    ):
         return cases
     by_kind = group_by_key((series.case.description.kind, series) for series in cases)
     left_s = effort.budget_s / 2
@@ -159,88 +161,121 @@ def _pair_zones_with_leader(cases: Sequence[CaseSeries]) -> dict[CaseSeries, Cas
     }
 
 
-def _simulate_first_runs(matrix: FailureMatrix, cases: Sequence[CaseSeries], share: float) -> None:
-    def simulate(series: CaseSeries) -> None:
-        if (own_share := fit_load_share(series, share)) < 1:
-            _simulate(matrix, series, own_share)
-            series.work_s = estimate_work_s(series)
-        else:
-            _add_plain_runs(matrix, [series])
+def _is_complete_answer_promised(matrix: FailureMatrix) -> bool:
+    max_tasks = matrix.runner.effort.budget_tasks
+    return all(len(series.screener.model.tasks) <= max_tasks for series in matrix.series)
 
-    if matrix.runner.executor.uses_workers and cases:  # The others run beside the longest.
-        longest = max(cases, key=lambda series: series.work_s)
-        cases = sorted(cases, key=lambda series: series is not longest)
-    matrix.runner.map(simulate, cases)
+
+def _simulate_first_runs(matrix: FailureMatrix, cases: Sequence[CaseSeries], share: float) -> None:
+    twins = _pair_zones_with_leader(cases) if share < 1 else {}
+    extents = {series: choose_extent(series, share) for series in cases}
+    needless = []
+
+    def simulate(series: CaseSeries) -> None:
+        _simulate_validly(matrix, series, extents[series])
+        if not series.runs:
+            series.work_s = estimate_work_s(series)
+        for with_leader in (each for each in twins if twins[each] is series):
+            # An election adds nothing to an outage that lasts.
+            if series.row.is_ongoing:
+                needless.append(with_leader)
+            else:
+                simulate(with_leader)
+
+    first = [series for series in cases if series not in twins]
+    if matrix.runner.executor.uses_workers:  # The short runs fill the gaps at the end.
+        first.sort(key=lambda series: -estimate_work_s(series, extents[series]))
+    matrix.runner.map(simulate, first)
+    for with_leader in needless:
+        matrix.merge(with_leader, twins[with_leader])
 
 
 class _Repeats:
-    """Repeats the light rows that are in doubt at the full load, those that go furthest first."""
+    """Repeats the rows that are in doubt at the full load, those that go furthest first."""
 
-    def __init__(self, matrix: FailureMatrix) -> None:
+    def __init__(
+        self, matrix: FailureMatrix, list_quoted: Callable[[], Sequence[CaseSeries]]
+    ) -> None:
+        self._list_quoted = list_quoted
         self._matrix = matrix
-        self._spent_s = 0.0
+        unjudged = [series for series in matrix.series if series.during and not series.runs]
+        self._doubts = {series: list_doubts(series) for series in unjudged}
+        with contain_errors("step", "figures"):
+            for series, doubt in find_hot_spots(matrix.runner, unjudged).items():
+                self._doubts[series].append(doubt)
+        is_promised = _is_complete_answer_promised(matrix)
+        self._left_s = math.inf if is_promised else matrix.runner.effort.budget_s
         #: The level up to which a repeat has agreed with its light run, for each doubt.
         self._cleared: dict[Hashable, float] = {}
         #: The doubts for which a repeat has shown that light runs are wrong.
         self._refuted: set[Hashable] = set()
+        self._tried: set[CaseSeries] = set()
 
     def run(self) -> None:
-        """Repeat rows as far as the budget allows. One that stays in doubt says so."""
-        matrix = self._matrix
-        doubts = {x: list_doubts(x) for x in matrix.series if x.during and not x.runs}
-        while batch := self._choose_batch(doubts):
-            for series in batch:
-                if any(each.is_overload for each in doubts[series]):
-                    _include_all_workloads(series)
-            started_s = matrix.work_s
-            _add_plain_runs(matrix, batch)
-            self._spent_s += matrix.work_s - started_s
-            for series in batch:
-                for subject, level, _ in doubts.pop(series):
-                    if series.confirmed_light:
-                        self._cleared[subject] = max(level, self._cleared.get(subject, level))
-                    else:
-                        self._refuted.add(subject)
-        for series, left in doubts.items():
-            if any(each.is_overload for each in self._select_open(left)):
-                series.mark_unconfirmed()
+        """Repeat rows until none is in doubt, and the first has the full load."""
+        try:
+            while batch := self._choose_batch():
+                self._tried.update(batch)
+                lights = [series.row for series in batch]
+                self._matrix.runner.map(self._repeat, batch)
+                for series, light in zip(batch, lights, strict=True):
+                    self._settle(series, is_confirmed=light.agrees_with(series.row))
+        finally:  # Time may be up.
+            for series in self._doubts:
+                if not series.has_full_rate and any(x.is_overload for x in self._list_open(series)):
+                    series.mark_unconfirmed()
 
-    def _select_open(self, doubts: Sequence[Doubt]) -> list[Doubt]:
+    def _repeat(self, series: CaseSeries) -> None:
+        _simulate_validly(self._matrix, series, self._choose_extent(series))
+
+    def _choose_extent(self, series: CaseSeries) -> Extent:
+        needs_all_steps = any(doubt.needs_all_steps for doubt in self._list_open(series))
+        has_sample = any(run.sample for run in series.figure_runs)
+        return Extent(is_sampled=has_sample and not needs_all_steps)
+
+    def _settle(self, series: CaseSeries, *, is_confirmed: bool) -> None:
+        for doubt in self._doubts.pop(series, ()):
+            known = self._cleared.get(doubt.subject, doubt.level)
+            if is_confirmed and doubt.subject not in self._refuted:
+                self._cleared[doubt.subject] = max(doubt.level, known)
+            else:
+                self._refuted.add(doubt.subject)
+                self._cleared.pop(doubt.subject, None)
+
+    def _list_open(self, series: CaseSeries) -> list[Doubt]:
+        doubts = self._doubts.get(series, ())
         return [x for x in doubts if x.level > self._cleared.get(x.subject, -math.inf)]
 
-    def _choose_batch(self, doubts: Mapping[CaseSeries, Sequence[Doubt]]) -> list[CaseSeries]:
-        """Return the next rows. No two have the same open doubt, as one may clear the other."""
-        budget_s = self._matrix.runner.effort.budget_s
-        open_doubts = {series: self._select_open(each) for series, each in doubts.items()}
+    def _choose_batch(self) -> list[CaseSeries]:
+        """Return the next rows. Each has a doubt that no other of them can clear."""
         ranked = sorted(
-            ((doubt, series) for series, each in open_doubts.items() for doubt in each),
+            ((doubt, series) for series in self._doubts for doubt in self._list_open(series)),
             key=lambda pair: (pair[0].is_overload, pair[0].level, -pair[1].work_s),
             reverse=True,
         )
         batch: list[CaseSeries] = []
         taken = set[Hashable]()
-        spent_s = self._spent_s
         for doubt, series in ranked:
-            # A figure that is known to be wrong is worth more than the share of the matrix.
-            fraction = 1 if doubt.subject in self._refuted else FRACTIONS[Share.FAILURES]
-            fits = spent_s + series.work_s <= fraction * budget_s
-            if fits and doubt.subject not in taken and series not in batch:
+            if doubt.subject in self._refuted or doubt.subject not in taken:
+                taken.add(doubt.subject)
+                if series not in batch and self._pay_for(series):
+                    batch.append(series)
+        _, first = self._matrix.list_rows()[0]
+        for series in (first, *self._list_quoted()):
+            is_due = not (series.has_full_rate or series in batch or series in self._tried)
+            if is_due and self._estimate_work_s(series) <= self._matrix.runner.effort.budget_s:
                 batch.append(series)
-                taken.update({each.subject for each in open_doubts[series]} - self._refuted)
-                spent_s += series.work_s
-        return batch[:BATCH_SIZE]
+        return sorted(batch, key=self._estimate_work_s, reverse=True)
 
+    def _estimate_work_s(self, series: CaseSeries) -> float:
+        return estimate_work_s(series, self._choose_extent(series))
 
-def _repeat_first_row(matrix: FailureMatrix) -> None:
-    """Simulate the first row at the full load, unless that takes more than the whole budget."""
-    tried = set[CaseSeries]()
-    while True:
-        _, first = matrix.list_rows()[0]
-        is_too_long = first.during and first.work_s > matrix.runner.effort.budget_s
-        if first.runs or first in tried or is_too_long:
-            return
-        tried.add(first)
-        _add_plain_runs(matrix, [first])
+    def _pay_for(self, series: CaseSeries) -> bool:
+        work_s = self._estimate_work_s(series)
+        fits = work_s <= self._left_s
+        if fits:
+            self._left_s -= work_s
+        return fits
 
 
 def _average_rows(matrix: FailureMatrix) -> None:
@@ -271,7 +306,7 @@ def _add_wanted_runs(
             if matrix.work_s + series.work_s <= limit_s
         ]
         lacking.sort(key=lambda series: len(series.runs))
-        batch = _take_within(lacking[: 2 * BATCH_SIZE], limit_s - matrix.work_s)
+        batch = _take_within(lacking[:BATCH_SIZE], limit_s - matrix.work_s)
         if not batch:
             return
         tried.update((series, len(series.runs)) for series in batch)

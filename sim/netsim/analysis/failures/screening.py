@@ -7,7 +7,7 @@ certainly fail, and which resource is busiest.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import NamedTuple
@@ -57,6 +57,9 @@ from netsim.scenario.schema.root import Scenario
 
 #: Above this expected utilization, queueing and uneven balancing can decide the outcome.
 MAX_SAFE_UTILIZATION = 0.7
+#: From this expected utilization on, uneven balancing can saturate a resource, and its backlog can
+#: grow too slowly to show within seconds.
+NEARLY_FULL = 0.9
 
 
 class Prediction(NamedTuple):
@@ -87,6 +90,18 @@ class Prediction(NamedTuple):
     gone: tuple[str, ...] = ()
     lasting_rps: float = 0.0
     shares: Mapping[str, float] = {}
+
+    @property
+    def ending(self) -> Hashable:
+        """A value that is equal for cases which are expected to end alike."""
+        screening = self.screening
+        return (
+            self.outcome,
+            self.cause and self.cause.code,
+            screening.utilization >= NEARLY_FULL,
+            "outage" in screening.doubts,
+            bool(self.lost_data),
+        )
 
     @property
     def rank(self) -> tuple[bool, float, int, float]:

@@ -353,10 +353,8 @@ def iter_event_recommendations(
         return replace(before, evidence=found[0], original=before, series=row)
 
     def describe(candidate: Candidate[EventImpact]) -> Recommendation | None:
-        # A light trial may stand in for a row at the full load, whose figure the user has read.
-        shown = series.during if series and series.during else known
         rec = recommend(
-            runner, shown, candidate.change, candidate.result.evidence, workload, event_index
+            runner, known, candidate.change, candidate.result.evidence, workload, event_index
         )
         old, new = before.add_row_outcome(rec.before), candidate.result.add_row_outcome(rec.after)
         if not is_worth_recommending(old, new, cause):
@@ -394,7 +392,7 @@ def recommend(
         update={
             "failover_index": event_index,
             "period_s": find_common_period_s(before, after),
-            "is_approximate": any(run.load_share < 1 for run in after.case_runs),
+            "is_approximate": any(run.sample for run in after.case_runs),
             "runs": runs if runs < known.runs else None,
             "duration_s": after.scenario.duration / PS_PER_S if is_extended else None,
         }

@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
 
-from netsim.analysis.experiment.case import list_managers
+from netsim.analysis.experiment.case import Extent, list_managers
 from netsim.analysis.experiment.observation import find_worst_run
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import CHANGE, PROBE, RUNS_TO_AVERAGE, StoppingRule
@@ -149,10 +149,10 @@ def estimate_search_work_s(runner: Runner, problem: RowProblem) -> float:
     That is a run with the event, and one without, which shows that the change does no other harm.
     """
     series = problem.series
-    known = series.choose_trial(runner.effort.cheap_step_s)
-    if not known or problem.is_external:
+    if not series.during or problem.is_external:
         return 0.0
-    return runner.measure_work_s(known, 1) + runner.measure_work_s(series.no_fault, 1)
+    trial_s = runner.measure_work_s(series.during, 1) if series.has_full_rate else 2 * series.work_s
+    return trial_s + runner.measure_work_s(series.no_fault, 1)
 
 
 def iter_row_recommendations(
@@ -172,12 +172,13 @@ def _iter_row_recommendations(
     def seek(
         cause: Cause, veto: Callable[[CaseSeries], Message | None]
     ) -> Iterable[Recommendation]:
-        known = series.choose_trial(runner.effort.cheap_step_s)
-        if not known or problem.is_external:
+        if not series.during or problem.is_external:
             return ()
+        trial = _raise_to_full_rate(runner, series)
+        assert trial.during is not None
         no_fault = replace(create_goal(runner, [series.peak], PROBE), stopped=())
         return iter_event_recommendations(
-            runner, known, cause, 0, attempt, None, [no_fault], series, veto
+            runner, trial.during, cause, 0, attempt, None, [no_fault], trial, veto
         )
 
     overload = series.prediction.overload
@@ -189,6 +190,16 @@ def _iter_row_recommendations(
         cause = series.row.cause or cause  # The outage before that state may be avoidable.
     if cause.code != "threshold":
         yield from seek(cause, partial(_veto_same_outage, series))
+
+
+def _raise_to_full_rate(runner: Runner, series: CaseSeries) -> CaseSeries:
+    """Return a case with a run at the full rate. A light one can misjudge what a change saves."""
+    if series.has_full_rate:
+        return series
+    extent = Extent(is_sampled=any(run.sample for run in series.figure_runs))
+    repeated = replace(series)
+    repeated.add(runner.decide(series.peak.during(series.case, extent)))
+    return repeated
 
 
 def _veto_remaining_overload(changed: CaseSeries) -> Message | None:

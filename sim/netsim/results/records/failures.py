@@ -5,7 +5,7 @@ from __future__ import annotations
 from enum import Enum, auto
 from typing import NamedTuple
 
-from netsim.core.cause import Cause
+from netsim.core.cause import Cause, has_trait
 from netsim.core.messages import Message, message
 from netsim.results.schema.causes import SampleRequest
 
@@ -69,6 +69,7 @@ class FailedRequests(NamedTuple):
         client_setting: If a caller lagged behind the swarm, the scenario key that controls that.
         is_per_connection: Whether they found a kept connection of a call dead, or replaced it.
             That happens once for each connection, whatever the load is.
+        ejects_task: Whether a passive check keeps later calls from the task that failed them.
         mechanism: How the cause failed them. None for its usual way.
         is_at_node: Whether the cause is at one node or link, so that others can have it too.
         is_backlog: Whether they waited behind the requests that the cause had held up earlier.
@@ -89,3 +90,10 @@ class FailedRequests(NamedTuple):
     is_backlog: bool = False
     events: tuple[int, ...] = ()
     abandoned_at: str = ""
+    ejects_task: bool = False
+
+    @property
+    def grows_with_load(self) -> bool:
+        """Whether the same share of the requests would fail in this way at any load."""
+        is_limited = self.is_per_connection or self.ejects_task
+        return has_trait(self.cause.code, "proportional") and not is_limited

@@ -45,6 +45,12 @@ _LASTING_OUTCOMES = (
 )
 
 
+def are_losses_similar(first: float, second: float) -> bool:
+    """Return whether two counts of failures for one event agree."""
+    low, high = sorted((first, second))
+    return high <= max(MAX_AGREEING_RATIO * low, low + MAX_AGREEING_DIFFERENCE)
+
+
 class PlacementSample(ResultModel):
     """A placement that Swarm may choose, in which a node or zone has much of a service."""
 
@@ -153,8 +159,8 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
     """
 
     method: MatrixMethod = "simulated"
-    """`simulated`: plain runs at the full load. `approximate`: a run of the whole event at
-    `load_share`, whose counts are scaled to the full load. `screened`: only the scheduler and the
+    """`simulated`: plain runs at the full load. `approximate`: a run at `load_share`, or of
+    some `steps`, whose counts are scaled to the whole. `screened`: only the scheduler and the
     demand model, so there are no figures. If the nodes are assumed, a row of a service can have the
     range of its downtime. Only stored results have `partial`: some steps of an update or drain."""
     load_share: RoundedFloat = 1.0
@@ -209,9 +215,9 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
     observed_s: RoundedFloat
     """How long the longest run went on after the event."""
     simulated_fraction: RoundedFloat = 1.0
-    """1 for a row with runs, 0 for a screened one, and the share of its steps for a partial one."""
+    """The share of the steps that were simulated, which is 0 for a screened row."""
     steps: tuple[int, int] | None = None
-    """For a partial row: the batches or nodes that were simulated, and those of the whole event."""
+    """If only some batches or nodes were simulated: their number, and that of the whole event."""
     thresholds: tuple[ThresholdResult, ...] = ()
     """The checks that held before the event, evaluated on the last part of its runs. Empty if
     clients did not recover, and unless the row is simulated at the full load."""
@@ -301,8 +307,7 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
 
     def agrees_with(self, other: FailureImpact) -> bool:
         """Return whether another row of the same event has the same ending and a similar loss."""
-        low, high = sorted((self.projected_failures, other.projected_failures))
-        is_similar = high <= max(MAX_AGREEING_RATIO * low, low + MAX_AGREEING_DIFFERENCE)
+        is_similar = are_losses_similar(self.projected_failures, other.projected_failures)
         return is_similar and self.is_ongoing == other.is_ongoing
 
     @property

@@ -319,7 +319,7 @@ class Recommendation(ResultModel):
     is_partial: bool = False
     """Only in stored results: whether the figures cover only the first steps of the event."""
     is_approximate: bool = False
-    """Whether the figures before and after are scaled from runs at a share of the load."""
+    """Whether the figures before and after are scaled from a part of the event."""
     runs: int | None = None
     """The number of runs behind the figures after the change, if the result has more."""
     duration_s: RoundedFloat | None = None

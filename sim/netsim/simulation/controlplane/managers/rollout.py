@@ -71,6 +71,14 @@ class Rollout(SwarmComponent):
         self._queue.clear()
         self.context.notify_store_change()
 
+    def skip_slots_after(self, count: int) -> list[StoredTask]:
+        """Leave out the slots that still wait beyond the first `count`, and return their tasks."""
+        skipped: list[StoredTask] = []
+        while self._queue and self._slot_count > count:
+            skipped += self._queue.pop()
+            self._slot_count -= 1
+        return skipped
+
     def run(self) -> Generator[simpy.Event, object, bool]:
         """Update the slots, and return whether the pass has neither failed nor been canceled."""
         config = self.config

@@ -78,6 +78,16 @@ class ServiceUpdater(SwarmComponent):
         if name not in self._rollouts and not spec.is_job:
             self.log("update completed", name)
 
+    def shorten_update(self, name: str, count: int) -> None:
+        """Let the update under way replace only `count` tasks. The others count as up to date."""
+        rollout = self._rollouts.get(name)
+        skipped = rollout.skip_slots_after(count) if rollout and not rollout.is_rollback else []
+        service = self.store.services[name]
+        for task in skipped:
+            task.spec_version = service.spec_version
+        if skipped:
+            self._spare_unchanged_tasks(service)
+
     def rollback(self, name: str) -> SimpyProcessGenerator:
         """Restore the previous version of a service. Another rollback would undo this one."""
         yield from self.raft.commit()

@@ -187,6 +187,7 @@ class FailureLog:
                     samples=self._select_samples(run, rows, event_times_s),
                     client_setting=root.client_setting,
                     is_per_connection=root.is_per_connection,
+                    ejects_task=root.ejects_task,
                     mechanism=root.mechanism,
                     is_at_node=is_at_node and cause.code not in _CAUSES_BETWEEN_NODES,
                     is_backlog=root.is_backlog,

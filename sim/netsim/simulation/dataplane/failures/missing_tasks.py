@@ -41,6 +41,7 @@ def explain_unavailable_task(failure: Failure) -> NamedFailure | None:
             task=named.task or failure.task,
             client_setting=_find_client_setting(failure, named.mechanism),
             is_per_connection=_is_per_connection(failure, named.cause),
+            ejects_task=_ejects_task(failure),
         )
     server = failure.call.server
     life = failure.life
@@ -74,6 +75,12 @@ def _is_per_connection(failure: Failure, cause: Cause) -> bool:
     if failure.row.connection_phase == ConnectionPhase.ESTABLISHED:
         return not failure.was_in_flight
     return not policy.connects_per_request and policy.max_idle is None
+
+
+def _ejects_task(failure: Failure) -> bool:
+    client = failure.call.client
+    chooses_task = client.discovery_interval_ps is not None
+    return bool(chooses_task and client.call and client.call.passive_check)
 
 
 def _is_task_missing(failure: Failure) -> bool:

@@ -31,6 +31,7 @@ class NamedFailure(NamedTuple):
     nodes: tuple[str, ...] = ()
     client_setting: str | None = None
     is_per_connection: bool = False
+    ejects_task: bool = False
     is_backlog: bool = False
     is_indirect: bool = False
     abandoned_at: str = ""
