@@ -69,7 +69,6 @@ def test_only_an_unnamed_client_gets_a_second_max_load(
 
 
 @pytest.mark.full
-@pytest.mark.xfail(reason="the row says that the swarm recovers")
 @pytest.mark.usefixtures("only_until_matrix")
 def test_row_of_an_update_misses_the_threshold_that_its_derived_state_does(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch

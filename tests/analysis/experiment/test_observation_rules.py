@@ -255,7 +255,13 @@ def test_aftermath_of_a_follower_waits_for_an_election_because_it_may_lead_in_an
 
 @pytest.mark.parametrize(
     ("call", "timers_s"),
-    [("to: tasks.api, discovery: 45s", 45), ("to: api, dns: {cache: 70s}", 70), ("to: api", 7)],
+    [
+        ("to: tasks.api, discovery: 45s", 45),
+        ("to: tasks.api, dns: {cache: 70s}", 70),
+        ("to: tasks.api, dns: {cache: true}", 7),
+        ("to: api, dns: {cache: 70s}", 7),
+        ("to: api", 7),
+    ],
 )
 def test_run_outlasts_the_time_for_which_a_caller_keeps_an_address(
     call: str, timers_s: int

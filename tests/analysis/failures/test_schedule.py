@@ -13,6 +13,7 @@ from netsim.analysis.failures.matrix import FailureMatrix
 from netsim.analysis.failures.schedule import decide_thresholds, simulate_all_rows, simulate_in_full
 from netsim.analysis.failures.selection import parse_event_pattern
 from netsim.analysis.failures.thresholds import count_wanted_runs, estimate_thresholds_work_s
+from netsim.results.records.failures import FailedRequests
 from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.summary import Summary
 from tests.analysis.failures.scenarios import PINNED_DB
@@ -55,6 +56,7 @@ def list_methods(matrix: FailureMatrix) -> dict[str, str]:
 def _light(monkeypatch: pytest.MonkeyPatch) -> None:
     """Make the rows as costly as in a large swarm, where each gets a tenth of the load."""
     monkeypatch.setattr(schedule, "choose_extent", lambda *_: Extent(0.1))
+    monkeypatch.setattr(FailedRequests, "grows_with_load", True)  # Made-up runs have no causes.
 
 
 def harm_web_most(case, _index) -> Errors:
@@ -102,6 +104,21 @@ def test_row_near_saturation_is_repeated_at_the_full_load(utilization: float, me
     simulate_all_rows(matrix)
 
     assert crash.row.method == method
+
+
+@pytest.mark.usefixtures("_light")
+@pytest.mark.parametrize(("budget_tasks", "is_repeated"), [(3000, True), (1, False)])
+def test_only_a_very_large_swarm_leaves_a_row_in_doubt(budget_tasks, is_repeated) -> None:
+    matrix = screen(script=harm_web_most, cheap_step_s=0)
+    crash = predict_utilization(find_series(matrix, "worker-2"), 0.8, "worker-3/cpu")
+    matrix.series = [crash, find_series(matrix, "web")]
+    for series in matrix.series:
+        add_runs(series, harm_web_most(series.case, 0), load_share=0.1)
+    matrix.runner.effort = replace(matrix.runner.effort, budget_s=1e-3, budget_tasks=budget_tasks)
+
+    simulate_all_rows(matrix)
+
+    assert (crash.has_full_rate, crash.row.may_be_overloaded) == (is_repeated, not is_repeated)
 
 
 @pytest.mark.usefixtures("_light")
@@ -434,9 +451,10 @@ def test_swarm_with_events_in_its_warm_up_gets_a_note_instead_of_rows() -> None:
     )
 
 
-def test_thresholds_need_no_further_run_once_all_have_failed() -> None:
+def test_thresholds_need_no_further_run_once_all_have_failed(monkeypatch) -> None:
+    monkeypatch.setattr(schedule, "BATCH_SIZE", 4)
     matrix = screen({"thresholds": "[failure_matrix.*.errors_for < 1s]"}, lambda *_: Errors(9))
 
     decide_thresholds(matrix)
 
-    assert len(count_runs(matrix)) == 2 * schedule.BATCH_SIZE < len(matrix.series)
+    assert len(count_runs(matrix)) == 4 < len(matrix.series)

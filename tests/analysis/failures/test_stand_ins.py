@@ -14,6 +14,7 @@ from netsim.analysis.failures.matrix import FailureMatrix
 from netsim.analysis.failures.schedule import simulate_all_rows
 from netsim.analysis.loading import loads
 from netsim.results.schema.summary import Summary
+from netsim.scenario.replace import replace_values
 
 TENANTS = 6
 
@@ -45,6 +46,18 @@ def test_another_setting_of_a_call_gives_its_callee_another_design(setting):
     designs = number_designs(write_tenants(**setting))
 
     assert designs["db0"] == designs["db1"] != designs[f"db{TENANTS - 1}"]
+
+
+@pytest.mark.parametrize(
+    ("key", "value"),
+    [("resources.limits.cpus", 0.5), ("work.workers", 3), ("image.size", 2 * 10**9)],
+)
+def test_any_key_that_is_not_listed_gives_another_design(key, value):
+    scenario = replace_values(write_tenants(), {("services", "db1", *key.split(".")): value})
+
+    designs = number_designs(scenario)
+
+    assert designs["db0"] == designs["db2"] != designs["db1"]
 
 
 def test_members_of_a_replica_set_never_stand_for_each_other():

@@ -601,7 +601,6 @@ def test_fix_of_a_row_must_not_break_the_swarm_without_the_event(
 
     series = make_row(kind)
     series.during = script(series.peak, 1)
-    series.choose_trial.return_value = series.during
     series.peak = replace(series.peak, event="none")
     series.screen.return_value = series.prediction.overload = None
     problem = RowProblem(4, series, parse_cause("single_replica"))
@@ -621,7 +620,7 @@ def test_row_that_leaves_a_threshold_missed_gets_a_recommendation_for_that_state
 
     peak = Experiment(make_swarm("work: {backlog: 8}"))
     series = Mock(runs=[Mock()], **{"peak.after.return_value": peak, "peak.system": peak.system})
-    series.choose_trial.return_value = None
+    series.during = None
     monkeypatch.setattr("netsim.analysis.recommend.matrix_rows.find_worst_run", lambda x: x[0])
 
     fix = next(

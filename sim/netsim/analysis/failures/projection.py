@@ -21,7 +21,6 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.linux.tcp import load_tcp_constants
 from netsim.results.impact.harm import Harm
 from netsim.results.impact.recovery import RECOVERY_CHECK_WINDOW_PS
-from netsim.results.records.failures import Mechanism
 from netsim.results.schema.causes import PlaceHarm
 from netsim.results.schema.failure_matrix import LOSS_HORIZON_S, STANDARD_FAULT_S, FailureImpact
 from netsim.results.schema.outcome import Outcome
@@ -111,7 +110,9 @@ def find_lasting_share(
         return _measure_excess_errors(series, series.survivors, place)
     if _is_piling_up(series, row, place):
         return 1.0
-    if harm.is_ongoing or (row.is_ongoing and series.prediction.is_ongoing):
+    # Without a health check, even a few errors are those of a dead entry node, and never end.
+    is_unchecked = series.case.nodes and not series.screener.model.outside.load_balancer.healthcheck
+    if harm.is_ongoing or (row.is_ongoing and series.prediction.is_ongoing) or is_unchecked:
         return harm.final_error_rate or 0.0
     if series.after and row.has_lasting_errors:
         return _measure_excess_errors(series, series.after, place)
@@ -143,7 +144,6 @@ def _measure_rare_errors(run: CaseRun, harm: Harm) -> float:
         float(loss.by_bucket[since_ps // loss.bucket_ps :].sum())
         for loss in harm.losses
         if loss.failure.cause.code in BOUND_CAUSES
-        or loss.failure.mechanism is Mechanism.UNCHECKED_BALANCER
     )
     requests = harm.rate_per_s * RECOVERY_CHECK_WINDOW_PS / PS_PER_S
     return failed / requests if failed >= MIN_LASTING_FAILURES else 0.0
