@@ -8,7 +8,8 @@ import pytest
 
 import netsim
 from netsim.analysis.experiment.effort import EFFORTS, Effort
-from tests.analysis.experiments import set_effort
+from netsim.analysis.failures.schedule import simulate_all_rows
+from tests.analysis.failures.test_light_rows import screen, simulate
 from tests.helpers import load_scenario_text
 
 pytestmark = pytest.mark.slow
@@ -69,23 +70,22 @@ def test_only_an_unnamed_client_gets_a_second_max_load(
 
 
 @pytest.mark.full
-@pytest.mark.usefixtures("only_until_matrix")
-def test_row_of_an_update_misses_the_threshold_that_its_derived_state_does(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize(("max_age", "result"), [("60s", "recovers"), ("1h", "misses_thresholds")])
+def test_update_that_may_leave_a_hot_spot_is_judged_at_the_full_load(
+    max_age: str, result: str
 ) -> None:
-    """An even load would use 12% of each task."""
-    text = POOLS % "connection: {max_age: 60s}"
+    """An even load would use 12% of each task. The hot spot ends as connections are renewed."""
+    text = POOLS % f"connection: {{max_age: {max_age}}}"
     text = text.replace("users.latency.p99 < 110ms", "bottleneck.utilization < 36%")
     text += "outside: {load_balancer: {algorithm: round-robin}}\n"  # Its bursts fill the pools.
-    update = {"just_updated": "[api]"}
-    plain = netsim.run(load_scenario_text(text, tmp_path, update), effort="verdict")
-    set_effort(monkeypatch, rows_s=4)  # As in a large swarm, the update is too long.
+    matrix = screen(text)
+    series = simulate(matrix, "update api", 0.25)
+    gateway = simulate(matrix, "update web", 0.25)
+    matrix.series = [series, gateway]
 
-    result = netsim.run(load_scenario_text(text, tmp_path), effort="quick")
+    simulate_all_rows(matrix)
 
-    (row,) = (x for x in result.summary.failure_matrix if (x.kind, x.target) == ("update", "api"))
-    assert result.thresholds[0].value < 0.36 < plain.thresholds[0].value
-    assert row.result == "misses_thresholds"
+    assert (series.row.method, series.row.result) == ("simulated", result)
 
 
 @pytest.mark.full

@@ -232,7 +232,7 @@ ENDINGS = {
         500,
         "bound",
     ),
-    "or the bound on its work": (MadeUpRun(settles_s=math.inf, max_work_s=25), 59, "bound"),
+    "or the bound on its work": (MadeUpRun(settles_s=math.inf, max_work_s=25), 60, "bound"),
 }
 
 

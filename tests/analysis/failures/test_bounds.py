@@ -117,4 +117,5 @@ def test_failures_that_eject_their_task_are_not_multiplied() -> None:
     light = simulate(matrix, "update tiles", 0.25)
 
     (run,) = light.figure_runs
-    assert 0 < light.row.failed.value <= run.record.workloads["users"].failed
+    _, simulated = run.record.workloads["users"].started_and_failed_by_outage_bucket.sum(axis=0)
+    assert 0 < light.row.failed.value <= simulated

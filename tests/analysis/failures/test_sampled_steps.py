@@ -10,6 +10,7 @@ from netsim.analysis.failures.cases import list_drains
 from netsim.analysis.loading import loads
 from netsim.network.build import build_model
 from netsim.results.schema.failure_matrix import FailureCase
+from netsim.results.schema.outcome import Outcome
 from tests.analysis.failures.test_light_rows import screen, simulate
 
 SWARM = """
@@ -57,7 +58,7 @@ def test_sample_has_a_fifth_of_the_batches_and_some_nodes_of_each_kind() -> None
         {f"{CALL}.to": "tasks.app", f"{CALL}.dns.cache": "true"},
         {f"{CALL}.to": "tasks.app", f"{CALL}.discovery": "60s"},
         {"services.app.restart_policy.max_attempts": "3"},
-        {"load.browsers": "{from: outside, to: 'proxy:80', sessions: 10}"},
+        {"load.users": "{from: outside, to: 'proxy:80', sessions: 10}"},
     ],
     ids=["kept address", "old task list", "counted attempts", "sessions"],
 )
@@ -65,18 +66,28 @@ def test_event_runs_whole_if_a_step_leaves_something_behind(values: dict[str, st
     assert choose(values) == [None, None]
 
 
-@pytest.mark.slow
-@pytest.mark.sample("update app")
-@pytest.mark.parametrize("label", ["update app", "drain"])
-def test_sample_agrees_with_all_steps(label: str) -> None:
-    matrix = screen(SWARM)
+def simulate_both(label: str, **values: str):
+    matrix = screen(SWARM, **values)
     whole = simulate(matrix, label)
     sampled = replace(whole, during=None)
-
     sampled.add(matrix.runner.decide(whole.peak.during(whole.case, Extent(is_sampled=True))))
+    assert (sampled.row.method, sampled.row.result) == ("approximate", Outcome.RECOVERS)
+    assert sampled.row.observed_s < 0.7 * whole.row.observed_s
+    return sampled, whole
 
-    row = sampled.row
-    assert (row.method, row.result) == ("approximate", whole.row.result)
-    assert row.observed_s < 0.7 * whole.row.observed_s
+
+@pytest.mark.full
+def test_sample_of_a_drain_agrees_with_all_steps() -> None:
+    sampled, whole = simulate_both("drain")
+
     assert whole.row.failed.value > 500
-    assert row.failed.value == pytest.approx(whole.row.failed.value, rel=0.25)
+    assert sampled.row.failed.value == pytest.approx(whole.row.failed.value, rel=0.25)
+
+
+@pytest.mark.slow
+@pytest.mark.sample("10s")
+@pytest.mark.parametrize("startup", ["0s", "10s"])
+def test_sample_stands_only_for_an_update_that_does_little_harm(startup: str) -> None:
+    sampled, whole = simulate_both("update app", **{"services.app.image.startup_time": startup})
+
+    assert sampled.figure_runs[0].needs_all_steps == (whole.row.failed.value > 150)

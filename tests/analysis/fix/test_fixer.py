@@ -24,7 +24,7 @@ from netsim.analysis.fix.goals import (
 from netsim.analysis.fix.result import Alternative, GoalFigures, GoalName, GoalResult
 from netsim.analysis.fix.run import check_against_matrix, warn_of_unchecked_starts
 from netsim.analysis.recommend.harm import EventImpact
-from netsim.analysis.recommend.search import Goal
+from netsim.analysis.recommend.search import Objective
 from netsim.analysis.recommend.violations import Violations
 from netsim.core.errors import EngineError, Interrupted
 from netsim.core.messages import message
@@ -40,7 +40,7 @@ from tests.analysis.recommend.small_swarm import make_swarm, write_swarm
 from tests.results.made_up import make_cause
 
 Fix = Callable[..., Any]
-Aim = tuple[GoalName, Goal[Violations] | None, bool]
+Aim = tuple[GoalName, Objective[Violations] | None, bool]
 
 
 def require(
@@ -55,7 +55,7 @@ def require(
             return [Evidence(base, [])]
         return [reject(base, message("implicit.feasible"), [(code, where)])]
 
-    return GoalName(kind=kind, target=target), Goal(gather, Violations, PROBE), is_required
+    return GoalName(kind=kind, target=target), Objective(gather, Violations, PROBE), is_required
 
 
 def has_replicas(base: Experiment) -> bool:
@@ -440,7 +440,9 @@ def test_guess_about_a_stop_matters_only_to_the_goals_that_stop_its_service() ->
 
     def list_kinds(stopped: tuple[str, ...] | None) -> set[str]:
         with patch.object(Scenario, "guesses", guesses):
-            choices = list(iter_alternatives(Goal(Mock(), Violations, PROBE, stopped), scenario))
+            choices = list(
+                iter_alternatives(Objective(Mock(), Violations, PROBE, stopped), scenario)
+            )
         return {guesses[index].kind for choice, _ in choices for index, _ in choice}
 
     assert list_kinds(None) == list_kinds(("web",))

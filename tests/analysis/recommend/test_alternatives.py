@@ -15,7 +15,7 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.stopping import PROBE
 from netsim.analysis.recommend.candidates import Candidate, iter_recommendations
 from netsim.analysis.recommend.change import ScenarioChange
-from netsim.analysis.recommend.search import Assessment, Attempt, Goal
+from netsim.analysis.recommend.search import Assessment, Attempt, Objective
 from netsim.core.messages import Message
 from netsim.scenario.key_paths import parse_key_path
 from tests.analysis.recommend.small_swarm import make_swarm
@@ -81,7 +81,7 @@ def list_recommendations(
         name = "+".join(list_kinds([candidate.change])) + " first" * candidate.is_first_step
         return name if is_worth(name) else None
 
-    goals = {Goal(lambda base, _: [Evidence(base, [])], read, PROBE): None}
+    goals = {Objective(lambda base, _: [Evidence(base, [])], read, PROBE): None}
     attempt = Attempt(stop, Mock())
     return list(
         iter_recommendations(

@@ -20,7 +20,7 @@ from netsim.analysis.recommend.change import (
     change_replicas,
     join_changes,
 )
-from netsim.analysis.recommend.search import Assessment, Attempt, Changes, ChangeSearch, Goal
+from netsim.analysis.recommend.search import Assessment, Attempt, Changes, ChangeSearch, Objective
 from netsim.core.messages import message
 from netsim.scenario.key_paths import parse_key_path
 from netsim.scenario.schema.root import Scenario
@@ -59,11 +59,11 @@ class Row(Assessment):
         yield change_replicas(self.cause, 1, 2)
 
 
-def create_goal(assess: Callable[[Scenario], Row]) -> Goal[Row]:
-    return Goal(lambda base, _: [Evidence(base, [])], lambda x: assess(x[0].scenario), PROBE)
+def create_goal(assess: Callable[[Scenario], Row]) -> Objective[Row]:
+    return Objective(lambda base, _: [Evidence(base, [])], lambda x: assess(x[0].scenario), PROBE)
 
 
-def look_up(table: Table) -> Goal[Row]:
+def look_up(table: Table) -> Objective[Row]:
     def assess(scenario: Scenario) -> Row:
         return Row(
             *table["+".join(k for k, spec in scenario.services.items() if spec.replicas > 1)]

@@ -13,7 +13,7 @@ from netsim.analysis.experiment.stopping import PROBE
 from netsim.analysis.failures.cases import list_zone_failures
 from netsim.analysis.failures.resolving import find_same_case
 from netsim.analysis.recommend.change import change_node_count, change_replicas
-from netsim.analysis.recommend.search import ChangeSearch, Goal
+from netsim.analysis.recommend.search import ChangeSearch, Objective
 from netsim.network.build import build_model
 from tests.analysis.recommend.proposals import propose
 from tests.analysis.recommend.small_swarm import make_swarm
@@ -45,7 +45,7 @@ def test_nodes_and_replicas_are_the_fewest_that_work(needed: int, counts: tuple[
         replicas = found[0].experiment.system.services["web"].replicas
         return Harm(int(replicas < needed or replicas == 4), [], None)
 
-    goal = Goal(lambda each, _: [Evidence(each, [])], read, PROBE)
+    goal = Objective(lambda each, _: [Evidence(each, [])], read, PROBE)
     system = base.with_changes(ChangeSearch(base.with_changes).shrink([goal], changes)).system
 
     assert (system.nodes["app"].count, system.services["web"].replicas) == counts

@@ -2,7 +2,8 @@
 
 Their harm adds up only if no step leaves anything behind for the next. So there is no sample if
 sessions move on, restart attempts are counted, or callers keep an address for longer than half of
-it. One that leaves dead connections or badly served clients is discarded.
+it. One that leaves dead connections or badly served clients is discarded, and so is that of an
+update which fails many requests.
 """
 
 from __future__ import annotations

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Iterable, Iterator
+from operator import itemgetter
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -33,6 +34,8 @@ from netsim.scenario.schema.connection import ConnectionPolicy
 BUSY_READINGS, BUSY_Z_SCORE = 5, 2
 #: A request in progress has a socket from its caller, and one to the service that it waits for.
 FILES_PER_REQUEST = 2
+#: The usual and the highest use at the full load. None if the run itself has shown it.
+Amounts = tuple[float, float] | None
 
 
 class Fill(NamedTuple):
@@ -82,7 +85,7 @@ class Usage(NamedTuple):
         place: Place,
         read: Callable[[Account], tuple[float, float]],
         reached: Iterable[str] = (),
-    ) -> tuple[float, float] | None:
+    ) -> Amounts:
         """Return the usual and the highest value at the full load, unless the run had all of it.
 
         Args:
@@ -100,9 +103,7 @@ class Usage(NamedTuple):
             most += max(0.0, usual * self.run.load_share - mean)
         return usual, max(usual, most / self.run.load_share)
 
-    def fill(
-        self, subject: str, owner: str, slots: float, amounts: tuple[float, float] | None
-    ) -> Iterator[Fill]:
+    def fill(self, subject: str, owner: str, slots: float, amounts: Amounts) -> Iterator[Fill]:
         """Yield the use of the places that each task of `owner` has, or else the whole swarm."""
         is_per_task = owner in self.model.scenario.endpoints
         nodes = [x.node.name for x in self.model.tasks_of(owner)] if is_per_task else [""]
@@ -137,8 +138,39 @@ def _summarize(counts: npt.NDArray[Any]) -> tuple[float, float]:
     return float(min(counts.mean(), np.median(counts) + 1)), max(0.0, most - noise)
 
 
+def _measure_at_workers(usage: Usage, name: str) -> Amounts:
+    return usage.measure(Place("service", name), _read_in_progress, [name])
+
+
+def _measure_held(usage: Usage, name: str) -> Amounts:
+    """Return the requests that a service holds. Those that wait for a call may need no worker."""
+    graph = usage.model.graph
+    incoming = graph.list_calls_to(name)
+    direct = [each for each in graph.list_edges_to(name) if each not in incoming]
+    workloads = (Place("workload", str(each.path[1])) for each in direct)
+    from_callers = [
+        _measure_calls(usage, incoming, _read_in_progress),
+        *(usage.measure(place, _read_in_progress, [name]) for place in workloads),
+    ]
+    # These include the requests whose callers have given up.
+    awaited = (call for call in graph.calls_by_caller.get(name, ()) if call.spec.wait)
+    views = (
+        _measure_at_workers(usage, name),
+        _add_amounts(from_callers),
+        _measure_calls(usage, awaited, _read_in_progress),
+    )
+    return max(filter(None, views), key=itemgetter(1), default=None)
+
+
+def _add_amounts(amounts: Iterable[Amounts]) -> Amounts:
+    known = [each for each in amounts if each]
+    return (sum(usual for usual, _ in known), sum(most for _, most in known)) if known else None
+
+
 def _of_tasks(
-    key: str, count_slots: Callable[[Model, str], float]
+    key: str,
+    count_slots: Callable[[Model, str], float],
+    measure: Callable[[Usage, str], Amounts] = _measure_held,
 ) -> Callable[[Usage], Iterator[Fill]]:
     """Return the test of a bound on the requests that each task of a service holds."""
 
@@ -146,8 +178,7 @@ def _of_tasks(
         for name in usage.model.scenario.endpoints:
             slots = count_slots(usage.model, name) if usage.model.tasks_of(name) else math.inf
             if slots < math.inf:
-                amounts = usage.measure(Place("service", name), _read_in_progress, [name])
-                yield from usage.fill(f"{name}/{key}", name, slots, amounts)
+                yield from usage.fill(f"{name}/{key}", name, slots, measure(usage, name))
 
     return iter_fills
 
@@ -218,19 +249,17 @@ def _iter_rate_limits(usage: Usage) -> Iterator[Fill]:
 
 def _add_up(
     usage: Usage, caller: str, limit: CallLimit, read: Callable[[Account], tuple[float, float]]
-) -> tuple[float, float] | None:
+) -> Amounts:
     """Return the use of a limit by all calls that may share it."""
-    calls = (x for x in usage.model.graph.calls if x.source == caller)
+    calls = usage.model.graph.calls_by_caller[caller]
     return _measure_calls(usage, [x for x in calls if getattr(x.spec, limit.key) == limit], read)
 
 
 def _measure_calls(
     usage: Usage, calls: Iterable[Call], read: Callable[[Account], tuple[float, float]]
-) -> tuple[float, float] | None:
+) -> Amounts:
     callees_by_place = {Place.of_call(call): call.callees for call in calls}
-    measured = (usage.measure(place, read, names) for place, names in callees_by_place.items())
-    amounts = [each for each in measured if each]
-    return (sum(x for x, _ in amounts), sum(x for _, x in amounts)) if amounts else None
+    return _add_amounts(usage.measure(x, read, names) for x, names in callees_by_place.items())
 
 
 def _iter_external_limits(usage: Usage) -> Iterator[Fill]:
@@ -291,7 +320,7 @@ class Bound(NamedTuple):
 BOUNDS = {
     "workers": Bound(
         (CauseCode.WORKERS, CauseCode.BACKLOG, CauseCode.HEALTH_CHECK),
-        _of_tasks("workers", _count_workers),
+        _of_tasks("workers", _count_workers, _measure_at_workers),
     ),
     "connections": Bound((CauseCode.CONNECTIONS,), _of_tasks("connections", _count_connections)),
     "open_files": Bound((CauseCode.OPEN_FILES,), _of_tasks("open_files", _count_sockets)),

@@ -104,7 +104,7 @@ def _simulate(matrix: FailureMatrix, series: CaseSeries, extent: Extent) -> None
 def _simulate_validly(matrix: FailureMatrix, series: CaseSeries, extent: Extent) -> None:
     """Add a run, and one with the steps or the workloads that it should not have left out."""
     _simulate(matrix, series, extent)
-    if any(run.sample and run.leaves_harm for run in series.figure_runs):
+    if any(run.needs_all_steps for run in series.figure_runs):
         extent = extent._replace(is_sampled=False)
         _simulate(matrix, series, extent)
     if series.case.left_out and series.has_full_rate and list_doubts(series):

@@ -44,7 +44,7 @@ from netsim.analysis.recommend.goals import iter_thresholds
 from netsim.analysis.recommend.harm import EventImpact
 from netsim.analysis.recommend.patch import Patcher
 from netsim.analysis.recommend.rebalancing import list_rebalancing_notes
-from netsim.analysis.recommend.search import MAX_STEPS, Changes, ChangeSearch, Goal
+from netsim.analysis.recommend.search import MAX_STEPS, Changes, ChangeSearch, Objective
 from netsim.analysis.recommend.violations import Violations
 from netsim.core.messages import Message, message
 from netsim.scenario.goals import Goals
@@ -75,7 +75,7 @@ class Aim:
     """
 
     name: GoalName
-    goal: Goal[Any] | None
+    goal: Objective[Any] | None
     is_required: bool
     before: GoalFigures
     was_met: bool = False  # When the search last worked on it.
@@ -122,9 +122,9 @@ class Fixer:
         self._texts = tuple(each.text for each in parse_thresholds(original) if not each.relative)
         stopped = None if original.has_task_changes else ()
         rule = self._choose_steering_rule()
-        self._thresholds = Goal(partial(iter_thresholds, runner), Violations, rule, stopped)
+        self._thresholds = Objective(partial(iter_thresholds, runner), Violations, rule, stopped)
         self._changes_for_thresholds: Changes = ()
-        self._stricter: dict[tuple[object, ...], Goal[Any]] = {}
+        self._stricter: dict[tuple[object, ...], Objective[Any]] = {}
 
     def _choose_steering_rule(self) -> StoppingRule:
         """Give each trial of a large swarm one run. The verification has all that a patch needs."""
@@ -230,7 +230,7 @@ class Fixer:
         return describe_assessment(self._search.assess(goal) if goal else None)
 
     @cached_property
-    def _original_event_goals(self) -> dict[GoalName, Goal[Any] | None]:
+    def _original_event_goals(self) -> dict[GoalName, Objective[Any] | None]:
         return {name: goal for name, goal, _ in self._list_event_goals(())}
 
     def find_manual_steps(self) -> Iterator[ManualStep]:
@@ -244,7 +244,7 @@ class Fixer:
             if aim.was_met and missed and missed.goal:
                 yield from self._find_manual_steps_for(missed, missed.goal)
 
-    def _find_manual_steps_for(self, aim: Aim, goal: Goal[Any]) -> Iterator[ManualStep]:
+    def _find_manual_steps_for(self, aim: Aim, goal: Objective[Any]) -> Iterator[ManualStep]:
         """Yield the steps for one goal. They build on the patch, not on other goals' steps."""
         search = self._search
         search.veto = lambda _, new: aim.veto_cost(new)
@@ -300,7 +300,7 @@ class Fixer:
             if each.path[:2] in owners or (change.cost != "free" and each.path[0] != "services")
         )
 
-    def _add_aim(self, name: GoalName, goal: Goal[Any] | None, *, is_required: bool) -> Aim:
+    def _add_aim(self, name: GoalName, goal: Objective[Any] | None, *, is_required: bool) -> Aim:
         self.on_step(message("fix.simulating", kind=name.kind, target=name.target))
         before = describe_assessment(self._search.assess(goal, self.changes) if goal else None)
         self.aims.append(Aim(name, goal, is_required, before))
@@ -315,7 +315,7 @@ class Fixer:
             if aim.is_required and aim.goal:
                 self._pursue_alternatives_of(aim, aim.goal, original)
 
-    def _pursue_alternatives_of(self, aim: Aim, goal: Goal[Any], original: Scenario) -> None:
+    def _pursue_alternatives_of(self, aim: Aim, goal: Objective[Any], original: Scenario) -> None:
         """Add one goal again for each choice of other guesses, and search for its changes."""
         holds = aim.was_met
         is_expensive = self._is_expensive(aim)
@@ -409,7 +409,7 @@ class Fixer:
             aim.before = figures
         return True
 
-    def _make_strict(self, aim: Aim, seed_offset: int) -> Goal[Any]:
+    def _make_strict(self, aim: Aim, seed_offset: int) -> Objective[Any]:
         """Return an aim's goal with as many runs as a promise needs."""
         assert aim.goal is not None
         rules = {
@@ -422,14 +422,14 @@ class Fixer:
         strict = replace(aim.goal, rule=rule, seed_offset=seed_offset)
         return self._stricter.setdefault((aim.name, aim.alternative, seed_offset), strict)
 
-    def _assess_original(self, goal: Goal[Violations], changes: Changes) -> Evidence:
+    def _assess_original(self, goal: Objective[Violations], changes: Changes) -> Evidence:
         found = self._search.assess(goal, changes)
         assert found is not None
         return found.evidence[0]
 
     def _list_event_goals(
         self, changes: Changes
-    ) -> Iterator[tuple[GoalName, Goal[Any] | None, bool]]:
+    ) -> Iterator[tuple[GoalName, Objective[Any] | None, bool]]:
         return iter_event_goals(
             self.runner, self.options, self._assess_original(self._thresholds, changes)
         )

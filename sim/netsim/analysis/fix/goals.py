@@ -27,7 +27,7 @@ from netsim.analysis.recommend.goals import (
 from netsim.analysis.recommend.harm import EventImpact
 from netsim.analysis.recommend.lossless import create_lossless_goal
 from netsim.analysis.recommend.proposals.network import list_unreachable_callees
-from netsim.analysis.recommend.search import Assessment, Goal
+from netsim.analysis.recommend.search import Assessment, Objective
 from netsim.analysis.recommend.violations import Violations, list_causes_to_fix
 from netsim.core.messages import Message, message
 from netsim.network.limits.restart_policies import (
@@ -72,19 +72,21 @@ def asks_only_for_load(options: Goals, scenario: Scenario) -> bool:
     return is_scaled and not (options.list_thresholds() or has_events)
 
 
-def iter_setting_goals(options: Goals, base: Experiment) -> Iterator[tuple[GoalName, Goal[Any]]]:
+def iter_setting_goals(
+    options: Goals, base: Experiment
+) -> Iterator[tuple[GoalName, Objective[Any]]]:
     """Yield a goal for each setting that is wrong at any load, and so needs no simulation."""
     for name in () if asks_only_for_load(options, base.system) else base.system.services:
         for kind in _SETTING_CHECKS:
             is_accepted = name in options.accept and kind == "restarts"
             if _check_setting(kind, name, base) and not is_accepted:
-                check = Goal(partial(_check_setting, kind, name), Violations, PROBE)
+                check = Objective(partial(_check_setting, kind, name), Violations, PROBE)
                 yield GoalName(kind=kind, target=name), check
 
 
 def iter_event_goals(
     runner: Runner, options: Goals, original: Evidence
-) -> Iterator[tuple[GoalName, Goal[Any] | None, bool]]:
+) -> Iterator[tuple[GoalName, Objective[Any] | None, bool]]:
     """Yield the name of each goal on crashes and updates, the goal, and whether it is required.
 
     A goal is None if no event can be simulated, as when the swarm fails even without one.
@@ -103,7 +105,7 @@ def iter_event_goals(
     ]
     for goal_name, spares in redundancies:
         if spares.has_events:
-            goal = Goal(partial(iter_n_plus, runner, spares), Violations, PROBE, ())
+            goal = Objective(partial(iter_n_plus, runner, spares), Violations, PROBE, ())
             yield goal_name, goal if is_testable else None, True
     if isinstance(cases, Message):
         if options.zero_downtime:
@@ -114,7 +116,7 @@ def iter_event_goals(
 
 def _iter_lossless_goals(
     runner: Runner, options: Goals, base: Experiment, cases: Sequence[CaseSeries]
-) -> Iterator[tuple[GoalName, Goal[Any] | None, bool]]:
+) -> Iterator[tuple[GoalName, Objective[Any] | None, bool]]:
     """Yield the goals that updates lose no request. Without a narrower goal, crashes count too."""
     others = [each for each in parse_thresholds(base.system) if read_goals(each) is None]
     wants_all = not options.list_thresholds() or any(each.needs_matrix for each in others)
@@ -134,7 +136,9 @@ def _iter_lossless_goals(
                 yield GoalName(kind="node", target=case.subject), lossless, False
 
 
-def iter_alternatives(goal: Goal[Any], scenario: Scenario) -> Iterator[tuple[Choice, Goal[Any]]]:
+def iter_alternatives(
+    goal: Objective[Any], scenario: Scenario
+) -> Iterator[tuple[Choice, Objective[Any]]]:
     """Yield other values for the guesses that can matter, and the goal with them."""
     unreached = list_unreached_services(scenario)
     guesses = dict[int, Guess]()

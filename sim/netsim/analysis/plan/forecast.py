@@ -57,7 +57,7 @@ from netsim.analysis.plan.result import Forecast, ForecastStep, Growth, Runway, 
 from netsim.analysis.recommend.change import join_changes
 from netsim.analysis.recommend.goals import iter_n_plus, iter_thresholds, verify
 from netsim.analysis.recommend.rebalancing import list_rebalancing_notes
-from netsim.analysis.recommend.search import MAX_STEPS, Changes, ChangeSearch, Goal
+from netsim.analysis.recommend.search import MAX_STEPS, Changes, ChangeSearch, Objective
 from netsim.core.errors import EngineError
 from netsim.core.messages import message
 from netsim.core.prices import HOURS_PER_MONTH
@@ -195,7 +195,7 @@ class Forecaster:
 
     def _choose_target(
         self, max_load: MaxLoad, capacity: float, first_month: int, months: int
-    ) -> tuple[float, Goal[CapacityDeficit]]:
+    ) -> tuple[float, Objective[CapacityDeficit]]:
         """Return the load at which to search for changes, and the goal that they must meet."""
         rule = CHANGE._replace(trusts_one_pass=False)
         final_load = self.growth.compute_factor(months)
@@ -205,7 +205,7 @@ class Forecaster:
 
         if capacity >= final_load:
             # A higher load would find other bottlenecks, which the plan never reaches.
-            return final_load, Goal(run_final_month, InconclusiveMonth.read, rule)
+            return final_load, Objective(run_final_month, InconclusiveMonth.read, rule)
 
         load = max(
             self.growth.compute_factor(first_month),
@@ -216,7 +216,7 @@ class Forecaster:
         def gather(changed: Experiment, rule: StoppingRule) -> Iterable[Evidence]:
             return take_until_failure(self._iter_evidence(changed, max_load.peaks, load, rule))
 
-        return load, Goal(gather, CapacityDeficit, rule)
+        return load, Objective(gather, CapacityDeficit, rule)
 
     def _iter_evidence(
         self, changed: Experiment, peaks: Sequence[Experiment], load: float, rule: StoppingRule

@@ -34,7 +34,7 @@ from netsim.analysis.recommend.change import ScenarioChange, add_change, join_ch
 from netsim.analysis.recommend.goals import NPlus, iter_crashes, iter_thresholds, verify_matrix
 from netsim.analysis.recommend.load_generator import edits_load_generator
 from netsim.analysis.recommend.lossless import iter_lossless_updates
-from netsim.analysis.recommend.search import Changes, ChangeSearch, Goal
+from netsim.analysis.recommend.search import Changes, ChangeSearch, Objective
 from netsim.analysis.recommend.violations import Violations, list_causes_to_fix
 from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.grouping import group_by_key
@@ -55,7 +55,7 @@ class _EventGoal(NamedTuple):
     """The goal to survive an event. `compute_peak` gives the utilization that a crash leaves."""
 
     row: FailureCase
-    goal: Goal[Any]
+    goal: Objective[Any]
     compute_peak: Callable[[Changes], float] | None = None
 
 
@@ -88,7 +88,7 @@ class PurchaseSearch:
     events: dict[str, FailureCase] = field(default_factory=dict)
     unmet: Any = None
     unmet_event: FailureCase | None = None
-    _met: list[Goal[Any]] = field(default_factory=list)
+    _met: list[Objective[Any]] = field(default_factory=list)
 
     @cached_property
     def _search(self) -> ChangeSearch:
@@ -99,7 +99,7 @@ class PurchaseSearch:
         return ChangeSearch(apply, veto=partial(self._veto, None), on_try=announce)
 
     def _veto(
-        self, event_goal: Goal[Any] | None, earlier: Changes, change: ScenarioChange
+        self, event_goal: Objective[Any] | None, earlier: Changes, change: ScenarioChange
     ) -> Message | None:
         """A plan changes neither the clients nor, for mere capacity, where services may run."""
         if change.cli_additions:
@@ -111,17 +111,17 @@ class PurchaseSearch:
         return message("veto.constraints") if moves and not _strands_tasks(found) else None
 
     @cached_property
-    def _probe(self) -> Goal[Overload]:
+    def _probe(self) -> Objective[Overload]:
         short = self.runner.list_peaks(self.today, self.max_load.evidence.get(1.0))
-        return Goal(partial(self._run_peaks, short), Overload.read, PROBE)
+        return Objective(partial(self._run_peaks, short), Overload.read, PROBE)
 
     @cached_property
-    def _held(self) -> Goal[UnprovenLoad]:
-        return Goal(self._hold_load, UnprovenLoad, LOAD.at_most(2))
+    def _held(self) -> Objective[UnprovenLoad]:
+        return Objective(self._hold_load, UnprovenLoad, LOAD.at_most(2))
 
     @cached_property
-    def _plain(self) -> Goal[InconclusiveMonth]:
-        return Goal(self._run_plain_unless_overloaded, InconclusiveMonth.read_worst, PROBE)
+    def _plain(self) -> Objective[InconclusiveMonth]:
+        return Objective(self._run_plain_unless_overloaded, InconclusiveMonth.read_worst, PROBE)
 
     @property
     def verified(self) -> Sequence[Evidence]:
@@ -191,7 +191,7 @@ class PurchaseSearch:
 
     def _meet(
         self,
-        goal: Goal[Any],
+        goal: Objective[Any],
         event: _EventGoal | None = None,
         *,
         is_trimmed: bool = True,
@@ -214,7 +214,7 @@ class PurchaseSearch:
         self._trim(earlier if is_trimmed else ())
         return True
 
-    def _improve(self, goal: Goal[Any], event: _EventGoal | None = None) -> None:
+    def _improve(self, goal: Objective[Any], event: _EventGoal | None = None) -> None:
         """Try each likely change once. Only if that is not enough, try all of them again."""
         search = replace(self._search, veto=partial(self._veto, event and goal))
         first = replace(search, tries_again=False)
@@ -293,7 +293,9 @@ class PurchaseSearch:
             for case in sorted(cases, key=partial(_rank_risk, screener)):
                 row = case.description
                 self.on_step(message("fix.simulating", kind=row.kind, target=row.target))
-                goal = Goal(partial(self._run_event, spares, index, case), Violations, rule, ())
+                goal = Objective(
+                    partial(self._run_event, spares, index, case), Violations, rule, ()
+                )
                 yield _EventGoal(row, goal, partial(self._compute_peak, peak, case))
         if goals.zero_downtime:
             base = self._search.apply(self.changes)

@@ -13,7 +13,7 @@ from netsim.analysis.plan.catalog import MachineType
 from netsim.analysis.recommend.change import ScenarioChange, join_changes
 from netsim.analysis.recommend.goals import iter_thresholds
 from netsim.analysis.recommend.node_counts import add_nodes
-from netsim.analysis.recommend.search import MAX_STEPS, Changes, ChangeSearch, Goal
+from netsim.analysis.recommend.search import MAX_STEPS, Changes, ChangeSearch, Objective
 from netsim.analysis.recommend.violations import Violations
 from netsim.core.messages import Message, message
 
@@ -63,7 +63,7 @@ def find_service_changes(runner: Runner, ample: Experiment) -> ScenarioChange | 
             None if (can_grow or is_setting) and not new.is_manual else message("veto.not_sizing")
         )
 
-    goal = Goal(partial(iter_thresholds, runner), Violations, PATCH)
+    goal = Objective(partial(iter_thresholds, runner), Violations, PATCH)
     search = ChangeSearch(ample.with_changes, veto=veto)
     changes = search.prune([], search.improve(goal, (), MAX_STEPS))
     return join_changes(changes) if changes else None

@@ -21,7 +21,7 @@ from netsim.analysis.recommend.search import (
     Attempt,
     Changes,
     ChangeSearch,
-    Goal,
+    Objective,
     rank_by_cost,
 )
 from netsim.core.messages import Message, message
@@ -39,12 +39,12 @@ class Candidate(NamedTuple, Generic[AssessmentT]):
 
 def iter_recommendations(
     base: Experiment,
-    goals: Mapping[Goal[AssessmentT], AssessmentT | None],
+    goals: Mapping[Objective[AssessmentT], AssessmentT | None],
     attempt: Attempt,
     recommend: Callable[[Candidate[AssessmentT]], Recommendation | None],
     runner: Runner | None,
     *,
-    guards: Sequence[Goal[Any]] = (),
+    guards: Sequence[Objective[Any]] = (),
     starts_plain: bool = False,
     shrinks: bool = True,
 ) -> Iterator[Recommendation]:
@@ -109,7 +109,7 @@ def iter_recommendations(
 
 
 def _shrink(
-    search: ChangeSearch, goals: Sequence[Goal[Any]], candidate: Candidate[Any]
+    search: ChangeSearch, goals: Sequence[Objective[Any]], candidate: Candidate[Any]
 ) -> Candidate[Any]:
     parts = candidate.change.split()
     fewer = parts if candidate.is_first_step else search.shrink(goals, parts)
@@ -121,7 +121,7 @@ def _shrink(
 
 
 def _find_plain_candidate(
-    search: ChangeSearch, goals: Sequence[Goal[Any]], found: ScenarioChange
+    search: ChangeSearch, goals: Sequence[Objective[Any]], found: ScenarioChange
 ) -> Candidate[Any] | None:
     """Return the single change that removes the main cause, unless the search has `found` one.
 
@@ -171,7 +171,7 @@ def _is_other_purchase(
 
 
 def _assess_if_helpful(
-    search: ChangeSearch, goal: Goal[AssessmentT], changes: Changes
+    search: ChangeSearch, goal: Objective[AssessmentT], changes: Changes
 ) -> AssessmentT | None:
     """Return the assessment with some changes, if they meet a goal or come closer to it."""
     if not changes:
@@ -184,7 +184,7 @@ def _assess_if_helpful(
 
 
 def _iter_alternatives(
-    search: ChangeSearch, goals: Sequence[Goal[Any]], guards: Sequence[Goal[Any]]
+    search: ChangeSearch, goals: Sequence[Objective[Any]], guards: Sequence[Objective[Any]]
 ) -> Iterator[Candidate[Any]]:
     """Yield the single steps that meet all goals. No other alternative is worth showing."""
     start = search.assess(goals[0])
@@ -202,7 +202,7 @@ def _iter_alternatives(
 
 
 def _pursue(
-    search: ChangeSearch, goals: Sequence[Goal[Any]], guards: Sequence[Goal[Any]]
+    search: ChangeSearch, goals: Sequence[Objective[Any]], guards: Sequence[Objective[Any]]
 ) -> Changes:
     """Add changes for each goal in turn, and drop those that turn out to be needless."""
     changes: Changes = ()

@@ -47,7 +47,7 @@ from netsim.analysis.recommend.rebalancing import list_rebalancing_notes
 from netsim.analysis.recommend.search import (
     Assessment,
     Attempt,
-    Goal,
+    Objective,
 )
 from netsim.analysis.recommend.worth import (
     is_about_requests,
@@ -311,7 +311,7 @@ def iter_event_recommendations(
     event_index: int,
     attempt: Attempt,
     workload: str | None = None,
-    guards: Sequence[Goal[Any]] = (),
+    guards: Sequence[Objective[Any]] = (),
     series: CaseSeries | None = None,
     veto: Callable[[CaseSeries], Message | None] = lambda changed: None,
 ) -> Iterator[Recommendation]:
@@ -361,7 +361,7 @@ def iter_event_recommendations(
             return None
         return rec.model_copy(update={"before": old, "after": new})
 
-    goals = {Goal(gather, read, StoppingRule.exactly(runs)): before}
+    goals = {Objective(gather, read, StoppingRule.exactly(runs)): before}
     # Changes are tried side by side, unless a trial is so long that none may be wasted.
     is_cheap = not known.case_runs or runner.measure_work_s(known, 1) <= runner.effort.cheap_step_s
     batches = runner if is_cheap else None

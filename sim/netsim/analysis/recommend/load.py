@@ -23,7 +23,7 @@ from netsim.analysis.recommend.harm import (
     repeat,
 )
 from netsim.analysis.recommend.performance import compare_performance
-from netsim.analysis.recommend.search import Attempt, Goal
+from netsim.analysis.recommend.search import Attempt, Objective
 from netsim.analysis.recommend.violations import Misses, create_goal
 from netsim.analysis.recommend.worth import is_worth_recommending
 from netsim.core.messages import Message, message
@@ -31,7 +31,7 @@ from netsim.results.impact.outcome import is_missed
 from netsim.results.schema.summary import Performance, Recommendation, Summary
 
 #: Goals in the order in which they are pursued, each with its assessment if that is known.
-Goals = dict[Goal[Misses], Misses | None]
+Goals = dict[Objective[Misses], Misses | None]
 
 
 class CapacityLimit(NamedTuple):

@@ -13,7 +13,7 @@ from netsim.analysis.failures.resolving import resolve_event
 from netsim.analysis.failures.series import screen_cases
 from netsim.analysis.failures.zero_failure import count_lossless_runs
 from netsim.analysis.recommend.harm import EventImpact
-from netsim.analysis.recommend.search import Goal
+from netsim.analysis.recommend.search import Objective
 from netsim.core.messages import Message
 from netsim.results.schema.failure_matrix import FailureCase
 from netsim.scenario.fan_out import list_unreached_services
@@ -21,7 +21,7 @@ from netsim.scenario.fan_out import list_unreached_services
 
 def iter_lossless_updates(
     runner: Runner, accepted: Collection[str], original: Evidence
-) -> Iterator[tuple[FailureCase, Goal[EventImpact]]]:
+) -> Iterator[tuple[FailureCase, Objective[EventImpact]]]:
     """Yield the update of each service that gets requests and is not `accepted`, with its goal."""
     base = original.experiment
     cases = screen_cases(runner, base, original, only_updates=True)
@@ -32,7 +32,7 @@ def iter_lossless_updates(
             yield row, create_lossless_goal(runner, series.peak, series.case)
 
 
-def create_lossless_goal(runner: Runner, peak: Experiment, case: Case) -> Goal[EventImpact]:
+def create_lossless_goal(runner: Runner, peak: Experiment, case: Case) -> Objective[EventImpact]:
     """Return the goal that an event fails no request."""
 
     def gather(base: Experiment, rule: StoppingRule) -> list[Evidence]:
@@ -46,7 +46,7 @@ def create_lossless_goal(runner: Runner, peak: Experiment, case: Case) -> Goal[E
     def read(found: Sequence[Evidence]) -> EventImpact | None:
         return EventImpact(runner, found[0]) if found[0].runs else None
 
-    return Goal(gather, read, PROBE, () if case.nodes else (case.subject,))
+    return Objective(gather, read, PROBE, () if case.nodes else (case.subject,))
 
 
 def _limit_runs(runner: Runner, first: Evidence, case: Case, rule: StoppingRule) -> StoppingRule:

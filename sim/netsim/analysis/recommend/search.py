@@ -92,7 +92,7 @@ AssessmentT = TypeVar("AssessmentT", bound=Assessment)
 
 
 @dataclass(frozen=True, eq=False)
-class Goal(Generic[AssessmentT]):
+class Objective(Generic[AssessmentT]):
     """Some experiments that a scenario should pass.
 
     Attributes:
@@ -206,28 +206,28 @@ class ChangeSearch:
     runner: Runner | None = None
     on_veto: OnVeto = lambda change, reason: None
     tries_again: bool = True
-    _assessments: dict[tuple[Goal[Any], str], Any] = field(default_factory=dict)
+    _assessments: dict[tuple[Objective[Any], str], Any] = field(default_factory=dict)
     #: The problem that an attempt has left in place. Other premises with it need no new attempt.
     _futile: dict[object, Assessment] = field(default_factory=dict)
     #: -1 for a change that has helped at an earlier step, and 1 for one that has not.
-    _priors: dict[tuple[Goal[Any], str], int] = field(default_factory=dict)
+    _priors: dict[tuple[Objective[Any], str], int] = field(default_factory=dict)
     #: Each goal with the keys of a change that has not helped it, whatever their values were.
     _in_vain: set[tuple[object, ...]] = field(default_factory=set)
-    _reasons: dict[str, Goal[Any]] = field(default_factory=dict)
+    _reasons: dict[str, Objective[Any]] = field(default_factory=dict)
 
     def restrict(self, veto: Veto) -> ChangeSearch:
         """Return a search with a further veto. Both share what they find."""
         return replace(self, veto=lambda *args: self.veto(*args) or veto(*args))
 
-    def remember(self, goal: Goal[AssessmentT], changes: Changes, known: AssessmentT) -> None:
+    def remember(self, goal: Objective[AssessmentT], changes: Changes, known: AssessmentT) -> None:
         """Use an existing assessment instead of simulating the goal with these changes."""
         self._assessments[self._build_key(goal, changes)] = known
 
-    def recall(self, goal: Goal[AssessmentT], changes: Changes) -> AssessmentT | None:
+    def recall(self, goal: Objective[AssessmentT], changes: Changes) -> AssessmentT | None:
         """Return the assessment of a goal with some changes, if it needs no simulation."""
         return self._assessments.get(self._build_key(goal, changes))
 
-    def assess(self, goal: Goal[AssessmentT], changes: Changes = ()) -> AssessmentT | None:
+    def assess(self, goal: Objective[AssessmentT], changes: Changes = ()) -> AssessmentT | None:
         """Return the assessment of a goal with some changes, or None if there is none."""
         key = self._build_key(goal, changes)
         if key not in self._assessments:
@@ -238,16 +238,16 @@ class ChangeSearch:
         assessment: AssessmentT | None = self._assessments[key]
         return assessment
 
-    def meets(self, goal: Goal[Any], changes: Changes) -> bool:
+    def meets(self, goal: Objective[Any], changes: Changes) -> bool:
         """Return whether a goal is met with some changes."""
         found = self.assess(goal, changes)
         return bool(found and found.is_met)
 
     def iter_steps(
         self,
-        goal: Goal[Any],
+        goal: Objective[Any],
         changes: Changes = (),
-        guards: Sequence[Goal[Any]] = (),
+        guards: Sequence[Objective[Any]] = (),
         *,
         looks_ahead: bool = True,
     ) -> Iterator[Changes]:
@@ -278,7 +278,7 @@ class ChangeSearch:
 
     def _iter_tried(
         self,
-        goal: Goal[Any],
+        goal: Objective[Any],
         changes: Changes,
         before: Assessment,
         helpful: Sequence[set[str]],
@@ -316,7 +316,7 @@ class ChangeSearch:
                 yield from self._try_batch(goal, changes, batch)
 
     def _try_batch(
-        self, goal: Goal[Any], changes: Changes, batch: Sequence[ScenarioChange]
+        self, goal: Objective[Any], changes: Changes, batch: Sequence[ScenarioChange]
     ) -> list[ScenarioChange]:
         """Simulate each change of a batch on top of `changes`, and return them, the best first."""
         for change in batch:
@@ -339,13 +339,17 @@ class ChangeSearch:
 
         return sorted(batch, key=cmp_to_key(compare))
 
-    def _identify_attempt(self, goal: Goal[Any], changes: Changes) -> object:
+    def _identify_attempt(self, goal: Objective[Any], changes: Changes) -> object:
         """Return a key that goals share if they differ only in their premises."""
         _, overrides = self._build_key(goal, changes)
         return goal.gather, goal.rule, overrides
 
     def improve(
-        self, goal: Goal[Any], changes: Changes, max_steps: int, guards: Sequence[Goal[Any]] = ()
+        self,
+        goal: Objective[Any],
+        changes: Changes,
+        max_steps: int,
+        guards: Sequence[Objective[Any]] = (),
     ) -> Changes:
         """Add changes until a goal is met, none helps, or `max_steps` have been added."""
         for _ in range(max_steps):
@@ -358,7 +362,7 @@ class ChangeSearch:
             changes = extended
         return changes
 
-    def has_proposals(self, goal: Goal[Any], changes: Changes) -> bool:
+    def has_proposals(self, goal: Objective[Any], changes: Changes) -> bool:
         """Return whether any change that a goal's assessment proposes may be tried."""
         current = self.assess(goal, changes)
         if current is None:
@@ -370,16 +374,19 @@ class ChangeSearch:
         distinct = _list_distinct(proposals, self.apply(()), may_buy=True)
         return filter(partial(self._can_add, ()), sorted(distinct, key=rank_by_cost))
 
-    def get_reason(self, change: ScenarioChange) -> Goal[Any]:
+    def get_reason(self, change: ScenarioChange) -> Objective[Any]:
         """Return the goal for which the search has added a change."""
         return self._reasons[_identify(change)]
 
-    def replace_goal(self, old: Goal[Any], new: Goal[Any]) -> None:
+    def replace_goal(self, old: Objective[Any], new: Objective[Any]) -> None:
         """Let a better experiment on the same goal judge the changes that were added for it."""
         self._reasons |= {key: new for key, goal in self._reasons.items() if goal is old}
 
     def prune(
-        self, goals: Sequence[Goal[Any]], changes: Changes, groups: Iterable[Changes] | None = None
+        self,
+        goals: Sequence[Objective[Any]],
+        changes: Changes,
+        groups: Iterable[Changes] | None = None,
     ) -> Changes:
         """Leave out each group of changes that neither their own goals nor one of `goals` needs.
 
@@ -399,7 +406,7 @@ class ChangeSearch:
 
     def shrink(
         self,
-        goals: Sequence[Goal[Any]],
+        goals: Sequence[Objective[Any]],
         changes: Changes,
         only: Sequence[ScenarioChange] = (),
         tolerance: float = COUNT_TOLERANCE,
@@ -424,13 +431,13 @@ class ChangeSearch:
                 too_few = count
         return best
 
-    def _does_as_well(self, goal: Goal[Any], changes: Changes, others: Changes) -> bool:
+    def _does_as_well(self, goal: Objective[Any], changes: Changes, others: Changes) -> bool:
         if self.meets(goal, changes):
             return True
         return not self._is_better(goal, others, changes) and self._helps(goal, (), changes, ())
 
     def _helps(
-        self, goal: Goal[Any], old: Changes, new: Changes, guards: Sequence[Goal[Any]]
+        self, goal: Objective[Any], old: Changes, new: Changes, guards: Sequence[Objective[Any]]
     ) -> bool:
         """Return whether `new` comes closer to a goal than `old`, and harms none of the guards."""
         after = self.assess(goal, new)
@@ -439,7 +446,7 @@ class ChangeSearch:
         is_closer = after.is_met or after.improves_on(self.assess(goal, old))
         return is_closer and not any(self._is_better(guard, old, new) for guard in guards)
 
-    def _is_better(self, goal: Goal[Any], changes: Changes, others: Changes) -> bool:
+    def _is_better(self, goal: Objective[Any], changes: Changes, others: Changes) -> bool:
         """Return whether `changes` come closer to a goal than `others`, which do not meet it."""
         if self._build_key(goal, changes) == self._build_key(goal, others):
             return False
@@ -471,7 +478,7 @@ class ChangeSearch:
             return False
         return new > old
 
-    def _build_key(self, goal: Goal[Any], changes: Changes) -> tuple[Goal[Any], str]:
+    def _build_key(self, goal: Objective[Any], changes: Changes) -> tuple[Objective[Any], str]:
         """Return the cache key of an assessment. Changes that cannot alter it are left out."""
         overrides: dict[str, object] = {}
         for change in changes:
@@ -479,7 +486,7 @@ class ChangeSearch:
                 overrides.update(change.cli_overrides)
         return goal, repr(sorted(overrides.items()))
 
-    def _is_for_other_update(self, goal: Goal[Any], change: ScenarioChange) -> bool:
+    def _is_for_other_update(self, goal: Objective[Any], change: ScenarioChange) -> bool:
         """Return whether a single run of an update need not be repeated after a change.
 
         Such a run only guides the search. Repeating it for the settings that other services got

@@ -28,7 +28,7 @@ from netsim.analysis.recommend.event_causes import (
 )
 from netsim.analysis.recommend.goals import find_damage, is_unnoticed
 from netsim.analysis.recommend.proposals import propose_changes, propose_together
-from netsim.analysis.recommend.search import Assessment, Goal
+from netsim.analysis.recommend.search import Assessment, Objective
 from netsim.core.cause import Cause, has_trait
 from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.results.findings import collect_findings
@@ -349,7 +349,7 @@ def _is_unmet(evidence: Evidence) -> bool:
 
 def create_goal(
     runner: Runner, experiments: Sequence[Experiment], rule: StoppingRule
-) -> Goal[Misses]:
+) -> Objective[Misses]:
     """Return the goal that some experiments pass on a changed scenario."""
 
     def gather(base: Experiment, rule: StoppingRule) -> list[Evidence]:
@@ -359,4 +359,4 @@ def create_goal(
         changed = (resolve_event(runner.models, each.on(base)) for each in experiments)
         return [runner.decide(each, rule) for each in changed]
 
-    return Goal(gather, Misses, rule)
+    return Objective(gather, Misses, rule)

@@ -375,6 +375,7 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
         events = map(format_failure_case_name, undecided)
         names = join_with_conjunction(events, limit=MAX_SKIPPED_CASES_NAMED)
         notes.append(f"It is undecided whether the thresholds still hold after {names}.")
+    notes += _list_shared_updates(summary.failure_matrix)
     reason = summary.failure_matrix_note and render(summary.failure_matrix_note)
     if not rows:
         is_off = result.manifest.command and result.manifest.command.effort == "verdict"
@@ -397,6 +398,15 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
     return FailureMatrixView(rows, notes, scope, has_counts=not summary.is_load_assumed)
 
 
+def _list_shared_updates(rows: Sequence[FailureImpact]) -> list[str]:
+    updates = [row for row in rows if row.kind == "update"]
+    services = sum(1 + len(row.equivalent) for row in updates)
+    if services == len(updates):
+        return []
+    shared = format_count(len(updates), "row")
+    return [f"The updates of {services:,} services share {shared}, by the busiest that is alike."]
+
+
 def _describe_scope(rows: Sequence[FailureImpact]) -> str:
     if not rows:
         return ""
@@ -414,12 +424,14 @@ def _list_methods(result: ResultData, rows: Sequence[FailureImpact]) -> Iterator
         yield "Of the nodes, zones or services that are set up alike, the busiest stands for all."
     if any(row.errors_for_s.value for row in rows):
         yield "Error duration is the total time with an error rate above 1%."
-    shares = {row.load_share for row in rows if row.method == "approximate"}
-    if shares:
-        share = format_percent(max(shares), 1)
+    approximate = [row for row in rows if row.method == "approximate"]
+    if approximate:
+        shares = [row.load_share for row in approximate if row.load_share < 1]
+        parts = [f"{format_percent(max(shares), 1)} of the load"] if shares else []
+        parts += ["some of the steps"] if any(row.steps for row in approximate) else []
         yield (
-            f'Figures with "about" are scaled from a run at {share} of the load, in which the '
-            "thresholds were not checked. --event runs a row at the full load."
+            f'Figures with "about" are scaled from a run of {" or ".join(parts)}, in which the '
+            "thresholds were not checked. --event runs a whole row at the full load."
         )
     if any(row.method == "partial" for row in rows):
         yield (
