@@ -96,7 +96,7 @@ CASES = {
         "prevents_pass", {"web.environment.DATABASE_URL": "postgres://localhost/shop"}
     ),
     "unreplicated-data": Case("prevents_pass", {"db.deploy.replicas": 3}, "services.db.replicas=3"),
-    "dropped-input": Case("prevents_pass", {"web.deploy.replicas": "${UNSET}"}),
+    "dropped-input": Case("prevents_pass", {"web.deploy.resources.limits.cpus": "${UNSET}"}),
 }
 #: These need several stacks, or a proxy's own file, and have tests of their own.
 TESTED_ELSEWHERE = {"shared-name", "loopback-upstream"}
@@ -177,7 +177,8 @@ def test_other_commands_agree(code, source, command):
 
     if command in ("plan", "fix") and result.exit_code == 0:
         # It may pass only with a change that removes the finding.
-        changes = invoke_json(f"{command} {arguments}")["changes"]
+        data = invoke_json(f"{command} {arguments}")
+        changes = data["purchase"]["steps"] if command == "plan" else data["changes"]
         options = (f'--set "{key}={x}"' for each in changes for key, x in each["set"].items())
         assert (code, CASES[code].effect) not in check(" ".join([prepare(code, source), *options]))
     else:

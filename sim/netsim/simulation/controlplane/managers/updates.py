@@ -213,12 +213,15 @@ class ServiceUpdater(SwarmComponent):
         record = self._records.get(rollout.service.name)
         if task is None or record is None:
             return
-        consequence = message(
-            "cause.rolled_back" if is_rolled_back else "cause.paused",
-            service=task.service,
-            task=task.name,
-            is_rollback=rollout.is_rollback,
-        )
+        if is_rolled_back:
+            consequence = message("cause.rolled_back", service=task.service, task=task.name)
+        else:
+            consequence = message(
+                "cause.paused",
+                service=task.service,
+                task=task.name,
+                is_rollback=rollout.is_rollback,
+            )
         failure = self.blockers.last_failures.get(task.service)
         if task.times.unmet_need:
             cause = prepend_consequence_to_cause_message(explain_unmet_need(task), consequence)
