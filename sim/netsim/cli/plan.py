@@ -11,7 +11,7 @@ from typing import Annotated
 import typer
 
 from netsim.cli import options
-from netsim.cli.errors import UsageError, get_exit_code
+from netsim.cli.errors import UsageError, get_exit_code, print_stderr
 from netsim.cli.options import OutputFormat, declare_option
 from netsim.cli.output import (
     create_output_directory,
@@ -127,6 +127,14 @@ def plan_capacity(
             max=options.MAX_RUNS,
         ),
     ] = 40,
+    max_time: Annotated[
+        str | None,
+        declare_option(
+            "--max-time DURATION",
+            "End after this time, such as 2m, with the best plan so far.",
+            PLANNING_HELP_HEADING,
+        ),
+    ] = None,
     seed: options.SeedOption = None,
     engine: options.EngineOption = "auto",
     jobs: options.JobsOption = 0,
@@ -159,6 +167,7 @@ def plan_capacity(
     from netsim.core.units import parse_relative_precision
     from netsim.report.messages import render
     from netsim.report.text.plan import describe_verdict, render_plan_text
+    from netsim.report.text.purchase import describe_stage
 
     precision = None
     if tolerance is not None:
@@ -202,6 +211,10 @@ def plan_capacity(
                 engine=engine,
                 on_point=on_point,
                 on_step=lambda step: show_step(render(step)) if show_step else None,
+                on_stage=None if quiet else lambda *stage: print_stderr(describe_stage(*stage)),
+                max_time_s=None
+                if max_time is None
+                else options.parse_seconds("--max-time", max_time),
             ),
             execution=options.choose_execution(jobs, dask, no_cache=no_cache, quiet=quiet),
             progress=ProgressCallbacks(on_compile=None if quiet else CompileProgress()),

@@ -17,8 +17,8 @@ from netsim.analysis.capacity.result import MaxLoad
 from netsim.analysis.capacity.search import LoadSearch
 from netsim.analysis.experiment.stopping import LOAD, StoppingRule
 from netsim.analysis.fix.fixer import Fixer
+from netsim.analysis.goals.spares import NPlus
 from netsim.analysis.plan.planner import CapacityPlanner
-from netsim.analysis.recommend.goals import NPlus
 from netsim.analysis.recommend.patch import Patcher
 from netsim.results.metrics.backlog import measure_backlog_growth
 from netsim.results.metrics.periods import Period

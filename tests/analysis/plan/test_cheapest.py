@@ -6,17 +6,17 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-
-import netsim
-from netsim.analysis.loading import loads
-from netsim.analysis.plan.catalog import MachineType, load_machine_types
 from netsim.analysis.plan.cheapest import (
     CheapestMachineSearch,
     compute_cpu_demand,
     compute_cpu_limited_load_factor,
 )
+
+import netsim
+from netsim.analysis.goals.spares import NPlus
+from netsim.analysis.hardware.catalog import MachineType, load_machine_types
+from netsim.analysis.loading import loads
 from netsim.analysis.plan.result import PlanCandidate, PlanPoint
-from netsim.analysis.recommend.goals import NPlus
 from netsim.core.errors import EngineError
 from netsim.network.build import build_model
 from netsim.report.html.plan_page import build_cost_vs_max_load_chart

@@ -10,20 +10,20 @@ from typing import Any
 from unittest.mock import Mock, patch
 
 import pytest
+from netsim.analysis.plan.deficits import CapacityDeficit, InconclusiveMonth
+from netsim.analysis.plan.node_search import NodeSearch
 
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Draw, Event, Experiment
 from netsim.analysis.experiment.judging import reject
 from netsim.analysis.experiment.stopping import StoppingRule
+from netsim.analysis.goals.spares import NPlus
 from netsim.analysis.loading import loads
 from netsim.analysis.plan import planner as planner_module
-from netsim.analysis.plan.deficits import CapacityDeficit, InconclusiveMonth
 from netsim.analysis.plan.forecast import Forecaster, _cap
-from netsim.analysis.plan.node_search import NodeSearch
 from netsim.analysis.plan.planner import CapacityPlanner, SearchOptions
 from netsim.analysis.plan.result import Growth, PlanSummary, add_months
 from netsim.analysis.recommend.change import change_node_count
-from netsim.analysis.recommend.goals import NPlus
 from netsim.analysis.recommend.violations import Violations
 from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate

@@ -12,7 +12,7 @@ from netsim.analysis.experiment.observation import CaseRun
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import PROBE, StoppingRule
 from netsim.analysis.fix.goals import describe_assessment
-from netsim.analysis.recommend.goals import (
+from netsim.analysis.goals.spares import (
     NPlus,
     explain_outcome,
     iter_crashes,

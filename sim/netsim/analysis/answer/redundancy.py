@@ -8,7 +8,7 @@ from netsim.analysis.answer.step import Step
 from netsim.analysis.experiment.budget import Share
 from netsim.analysis.experiment.evidence import find_worst, take_until_failure
 from netsim.analysis.experiment.stopping import SPARES
-from netsim.analysis.recommend.goals import NPlus, explain_outcome, iter_n_plus, list_nodes_down
+from netsim.analysis.goals.spares import NPlus, explain_outcome, iter_n_plus, list_nodes_down
 from netsim.core.messages import message
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.verdict import build_verdict

@@ -31,7 +31,6 @@ from netsim.analysis.experiment.stopping import LOAD, StoppingRule
 from netsim.network.demand import compute_demand
 from netsim.results.impact.health_checks import list_unhealthy_services
 from netsim.results.thresholds import work_kinds
-from netsim.simulation.runner.work import RunSize
 
 #: The search covers loads down to this fraction of its first guess. Queues are empty there, so what
 #: still fails does not depend on the load.
@@ -40,8 +39,6 @@ MIN_FRACTION_OF_GUESS = 1 / 32
 TOLERANCE = 0.15
 #: The interval reaches at least this fraction of the tolerance to each side of the max load.
 FINE_FRACTION = 1 / 3
-#: A run has this multiple of the requests that its thresholds need, because it stands alone.
-REQUEST_FACTOR = 2
 #: The search starts at no more than this multiple of the load that fills the busiest resource.
 MAX_GAIN_FROM_BALANCING = 1.5
 #: However heavy a swarm is, the search covers loads up to this multiple of the current one.
@@ -123,7 +120,7 @@ class LoadSearch:
 
     def _start(self, known: Sequence[Evidence], load: float) -> tuple[LoadTester, float]:
         """Measure the first load. Return a tester with what that shows, and the estimate."""
-        peaks = [self._lengthen(replace(peak, scope="load")) for peak in self.peaks]
+        peaks = [self.runner.hold(replace(peak, scope="load")) for peak in self.peaks]
         tester = LoadTester(self.runner, peaks, self.rule, self.events, self.on_load, load)
         first = [self._measure(peak.at_load(load), known) for peak in peaks]
         tester.record(load, first, self.rule.at_most(1))
@@ -131,18 +128,6 @@ class LoadSearch:
         tester.bound = bound._replace(factor=load * bound.factor)
         tester.fit_run_lengths(first)
         return tester, min(tester.bound.factor, load * min(map(_calculate_max_load, first)))
-
-    def _lengthen(self, peak: Experiment) -> Experiment:
-        length = peak.length
-        assert length is not None
-        if length.hold_events:  # It is from an earlier search.
-            return peak
-        event_s = RunSize.of_setup(self.runner.models.get(peak.loaded)).event_work_s
-        events = self.runner.effort.hold_s / event_s
-        longer = replace(
-            length, duration_ps=REQUEST_FACTOR * length.duration_ps, hold_events=events
-        )
-        return replace(peak, length=longer)
 
     def _measure(self, peak: Experiment, known: Sequence[Evidence]) -> Evidence:
         """Judge the latest known runs that fit a peak, or else simulate it once."""

@@ -22,7 +22,7 @@ from typing import Any
 
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
-from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.experiment.runner import SEED_STEP, Runner
 from netsim.analysis.experiment.stopping import (
     EVENT,
     LOAD,
@@ -39,8 +39,8 @@ from netsim.analysis.fix.goals import (
     iter_setting_goals,
 )
 from netsim.analysis.fix.result import FixChange, GoalFigures, GoalName, ManualStep
+from netsim.analysis.goals.spares import iter_thresholds
 from netsim.analysis.recommend.change import ScenarioChange, add_change, join_changes
-from netsim.analysis.recommend.goals import iter_thresholds
 from netsim.analysis.recommend.harm import EventImpact
 from netsim.analysis.recommend.patch import Patcher
 from netsim.analysis.recommend.rebalancing import list_rebalancing_notes
@@ -53,8 +53,6 @@ from netsim.scenario.problems import ScenarioError, format_key_path
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import parse_thresholds
 
-#: The distance between the seeds of the search and of each verification. Users try 1, 2 and 3.
-SEED_STEP = 1000
 MAX_MANUAL_STEPS_PER_GOAL = 3
 #: A change for one goal can make one for an earlier goal worthwhile, so the goals are repeated.
 MAX_PASSES = 3

@@ -15,8 +15,7 @@ from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import PROBE, StoppingRule
 from netsim.analysis.failures.series import CaseSeries, screen_cases
 from netsim.analysis.fix.result import GoalFigures, GoalKind, GoalName
-from netsim.analysis.recommend.change import ScenarioChange
-from netsim.analysis.recommend.goals import (
+from netsim.analysis.goals.spares import (
     NPlus,
     explain_outcome,
     iter_n_plus,
@@ -24,6 +23,7 @@ from netsim.analysis.recommend.goals import (
     list_nodes_down,
     must_survive_spine,
 )
+from netsim.analysis.recommend.change import ScenarioChange
 from netsim.analysis.recommend.harm import EventImpact
 from netsim.analysis.recommend.lossless import create_lossless_goal
 from netsim.analysis.recommend.proposals.network import list_unreachable_callees

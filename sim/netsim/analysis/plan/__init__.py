@@ -1,7 +1,6 @@
-"""Capacity planning: the maximum load, the minimum node count, and N+n redundancy.
+"""The questions of `netsim plan`.
 
-`search` is the entry point. `planner` bisects over simulations, `variants` adds and removes nodes,
-and `result` defines the outcome. `cheapest` searches the machine types of `catalog`, after `sizing`
-has raised the replicas that no machine can replace. Each point must pass the experiments
-in `recommend.goals`. `forecast` plans for growth, and searches for changes against `deficits`.
+`search` is the entry point, and `result` defines the outcome. `purchase` plans for a load, with
+its `steps` and its `order`. `nodes` sizes one group, and `forecast` plans for growth. All three
+restrict the search of `hardware`. `planner` has the max load of one workload.
 """

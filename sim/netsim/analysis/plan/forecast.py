@@ -6,8 +6,8 @@ A forecast is a series of steps, of which the first is today's swarm. Each step 
 2. Plain runs, which are those of `netsim run` at one month's load, start at that month and find
    the last one that passes. They decide, because the load search uses shorter runs and leaves out
    the scenario's own faults.
-3. If the plan has further months, a change search finds what to change or buy for a clearly higher
-   load. The changed swarm is the next step.
+3. If the plan has further months, the search for hardware finds what to change or buy for a clearly
+   higher load. The changed swarm is the next step.
 
 The forecast ends when its last month passes, no change helps, or the limit on steps is reached.
 All loads are multiples of today's load.
@@ -15,7 +15,7 @@ All loads are multiples of today's load.
 The date at which the thresholds fail lies between the last month that passed and the upper end of
 the max load's interval. An inconclusive month does not count as passed. A step can add nodes or
 replicas, or choose a larger machine of the same family. If the catalog has none, it gives a number
-of CPUs without a price. A maximum connection age is tried before any hardware.
+of CPUs without a price.
 
 The max load with a node down is simulated for the crash that leaves the least calculated capacity,
 and for the worst one for the bottleneck. If a run takes a second or more, only today's swarm gets
@@ -27,7 +27,7 @@ from __future__ import annotations
 import json
 import math
 from bisect import bisect_left
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date
 
@@ -36,28 +36,26 @@ from netsim.analysis.answer.resource_limits import Crash, iter_calculated_crashe
 from netsim.analysis.capacity.explain import explain_failure
 from netsim.analysis.capacity.result import MaxLoad
 from netsim.analysis.capacity.root_cause import (
-    BOTTLENECK_TEST_OVERLOAD_FACTOR,
     explain_limit,
     find_root_cause,
 )
 from netsim.analysis.capacity.search import TOLERANCE, LoadSearch
 from netsim.analysis.capacity.trial import get_trial
-from netsim.analysis.experiment.evidence import Evidence, find_worst, take_until_failure
+from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
-from netsim.analysis.experiment.improvement import MIN_CHANGE_FACTOR
 from netsim.analysis.experiment.judging import check_deployment
 from netsim.analysis.experiment.observation import CaseRun
 from netsim.analysis.experiment.rates import compute_load_rps
 from netsim.analysis.experiment.replay import describe_command
-from netsim.analysis.experiment.stopping import CHANGE, LOAD, PROBE, Stopping, StoppingRule
+from netsim.analysis.experiment.stopping import CHANGE, LOAD, Stopping, StoppingRule
 from netsim.analysis.failures.cases import explain_unsupported
-from netsim.analysis.plan.deficits import CapacityDeficit, InconclusiveMonth
+from netsim.analysis.goals.spares import iter_thresholds, verify
+from netsim.analysis.hardware.offers import offer_growth
 from netsim.analysis.plan.planner import CapacityPlanner
 from netsim.analysis.plan.result import Forecast, ForecastStep, Growth, Runway, add_months
 from netsim.analysis.recommend.change import join_changes
-from netsim.analysis.recommend.goals import iter_n_plus, iter_thresholds, verify
 from netsim.analysis.recommend.rebalancing import list_rebalancing_notes
-from netsim.analysis.recommend.search import MAX_STEPS, Changes, ChangeSearch, Objective
+from netsim.analysis.recommend.search import MAX_STEPS, Changes
 from netsim.core.errors import EngineError
 from netsim.core.messages import message
 from netsim.core.prices import HOURS_PER_MONTH
@@ -68,6 +66,8 @@ from netsim.scenario.goals import Goals
 
 DEFAULT_MONTHS = 12
 MAX_MONTHS = 120
+#: A step is sized for this multiple of the max load before it.
+STEP_FACTOR = 1.2
 
 #: A node crash, and the peak load during which it happens.
 _CrashAtPeak = tuple[Crash, Experiment]
@@ -132,7 +132,7 @@ class Forecaster:
             if first_month > months:
                 return
             old_capacity = step.capacity.factor.value or 0
-            changes = self._find_changes(base, max_load, old_capacity, first_month, months)
+            changes = self._find_changes(base, old_capacity, first_month, months)
             if not changes:
                 return
             pending += changes
@@ -175,61 +175,19 @@ class Forecaster:
         return rule, options.tolerance or TOLERANCE
 
     def _find_changes(
-        self, base: Experiment, max_load: MaxLoad, capacity: float, first_month: int, months: int
+        self, base: Experiment, capacity: float, first_month: int, months: int
     ) -> Changes:
         """Return the changes for a load clearly above `capacity`, at least for `first_month`."""
-        runner = self.planner.runner
-        load, goal = self._choose_target(max_load, capacity, first_month, months)
-        search = ChangeSearch(base.at_load(load).with_changes, runner.is_over_budget)
-        first_changes = next(search.iter_steps(goal), ())
-        if not first_changes:
-            return ()
-        changes = search.improve(goal, first_changes, MAX_STEPS)
-        # Only the free changes are dropped if they are not needed. Pruning would also drop the
-        # replicas for new nodes, which only a later month needs.
-        purchases = tuple(each for each in changes if each.cost != "free")
-        if not purchases:
-            return changes
-        assessment = search.assess(goal, purchases)
-        return purchases if assessment and assessment.is_met else changes
-
-    def _choose_target(
-        self, max_load: MaxLoad, capacity: float, first_month: int, months: int
-    ) -> tuple[float, Objective[CapacityDeficit]]:
-        """Return the load at which to search for changes, and the goal that they must meet."""
-        rule = CHANGE._replace(trusts_one_pass=False)
         final_load = self.growth.compute_factor(months)
-
-        def run_final_month(changed: Experiment, _: StoppingRule) -> list[Evidence]:
-            return [self._run_month(changed, months)]
-
-        if capacity >= final_load:
-            # A higher load would find other bottlenecks, which the plan never reaches.
-            return final_load, Objective(run_final_month, InconclusiveMonth.read, rule)
-
-        load = max(
-            self.growth.compute_factor(first_month),
-            MIN_CHANGE_FACTOR * capacity,
-            min(BOTTLENECK_TEST_OVERLOAD_FACTOR * capacity, final_load),
-        )
-
-        def gather(changed: Experiment, rule: StoppingRule) -> Iterable[Evidence]:
-            return take_until_failure(self._iter_evidence(changed, max_load.peaks, load, rule))
-
-        return load, Objective(gather, CapacityDeficit, rule)
-
-    def _iter_evidence(
-        self, changed: Experiment, peaks: Sequence[Experiment], load: float, rule: StoppingRule
-    ) -> Iterator[Evidence]:
-        """Test a changed swarm: its deployment, its peaks, its planned events and the crashes."""
-        runner = self.planner.runner
-        if rejection := check_deployment(changed):
-            yield rejection
-        for peak in peaks:
-            yield runner.decide(peak.on(changed).at_load(load), rule)
-        if changed.system.has_planned_events:
-            yield runner.decide(changed, rule)
-        yield from iter_n_plus(runner, self.planner.goal, changed, PROBE)
+        first_load = self.growth.compute_factor(first_month)
+        # A load beyond the plan would find other bottlenecks, which it never reaches.
+        load = min(max(first_load, STEP_FACTOR * capacity), final_load)
+        offers = offer_growth(base.system)
+        for target in dict.fromkeys((load, first_load)):
+            search = self.planner.prepare_search(base.at_load(target), offers, self.planner.goal)
+            if search.run() and search.best:
+                return search.best.list_changes(base.system)
+        return ()
 
     def _run_month(self, base: Experiment, month: int) -> Evidence:
         """Return the worst evidence of a plain run with the load of a month."""

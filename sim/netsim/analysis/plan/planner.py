@@ -1,7 +1,5 @@
-"""The searches for the maximum load and the minimum node count, and the redundancy check.
+"""The search for the max load of one workload, the redundancy check, and the points of a plan.
 
-All tasks must fit while all nodes are up, and a group of managers needs three nodes to survive a
-failure. `--min-nodes` checks that more nodes are better with a count of at least twice its answer.
 For N+n, one run without a recovery fails, and more than 500 distinct sets of several nodes are an
 error. With `--zero-downtime`, a max load is lowered until no update fails a request.
 """
@@ -12,7 +10,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from functools import partial
+from typing import Any
 
 from netsim.analysis.answer.max_load import prepare_search
 from netsim.analysis.capacity.bisection import (
@@ -29,12 +27,10 @@ from netsim.analysis.capacity.slowdowns import explain_slowdowns
 from netsim.analysis.capacity.trial import get_trial
 from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.experiment import Experiment
-from netsim.analysis.experiment.judging import reject
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import LOAD, POINT, Stopping, StoppingRule
-from netsim.analysis.plan.node_search import NodeSearch
-from netsim.analysis.plan.result import PlanPoint, PlanStatus, PlanSummary
-from netsim.analysis.recommend.goals import (
+from netsim.analysis.goals.goal import Goal
+from netsim.analysis.goals.spares import (
     NPlus,
     explain_outcome,
     find_damage,
@@ -44,7 +40,9 @@ from netsim.analysis.recommend.goals import (
     verify,
     verify_matrix,
 )
-from netsim.analysis.recommend.node_counts import resize_group
+from netsim.analysis.hardware.offers import Offers
+from netsim.analysis.hardware.search import HardwareSearch
+from netsim.analysis.plan.result import PlanPoint, PlanStatus, PlanSummary, Purchase
 from netsim.analysis.recommend.violations import list_causes_to_fix
 from netsim.analysis.result_base import get_hostnames
 from netsim.core.errors import EngineError, Interrupted
@@ -55,13 +53,9 @@ from netsim.scenario.goals import read_goals
 from netsim.scenario.safety import suggest_fix_for_stored_data
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import (
-    ThresholdSyntaxError,
-    parse_scenario_threshold,
     parse_thresholds,
 )
 
-# The search stays within this factor of the scenario's node count.
-MAX_NODE_COUNT_FACTOR = 64
 #: If updates fail requests at the max load, loads down to this many times less are tried, and the
 #: limit is found within this fraction. Each load needs several runs of every update.
 UPDATE_LOAD_RANGE, UPDATE_TOLERANCE = 16, 0.1
@@ -81,6 +75,8 @@ class SearchOptions:
         engine: The simulation engine, as for `netsim.run`.
         on_point: Receives each point as soon as it is evaluated.
         on_step: Receives what a plan for a load is simulating.
+        on_stage: Receives such a plan and its currency whenever it has reached a stage.
+        max_time_s: The time after which the plan ends with the best answer so far.
     """
 
     tolerance: float | None = None
@@ -89,6 +85,8 @@ class SearchOptions:
     engine: str = "auto"
     on_point: Callable[[PlanPoint], None] | None = None
     on_step: Callable[[Message], None] | None = None
+    on_stage: Callable[[Purchase, str | None], None] | None = None
+    max_time_s: float | None = None
 
 
 def get_scalable_load(scenario: Scenario, name: str) -> float:
@@ -125,6 +123,18 @@ class CapacityPlanner:
         runs = self.options.max_runs
         return POINT._replace(runs=runs).at_most(runs)
 
+    def announce(self, step: Message) -> None:
+        """Say what is being simulated."""
+        if self.options.on_step:
+            self.options.on_step(step)
+
+    def prepare_search(
+        self, today: Experiment, tiers: Sequence[Offers], spares: NPlus, **options: Any
+    ) -> HardwareSearch:
+        """Return the search for hardware. `HardwareSearch` describes the further options."""
+        goal = Goal(self.runner, spares, self.options.max_runs)
+        return HardwareSearch(today, goal, tiers, on_step=self.announce, **options)
+
     def find_max_load(self, base: Experiment, name: str) -> PlanSummary:
         """Find the highest rate or user count of workload `name` that meets all thresholds."""
         scenario = base.system
@@ -136,7 +146,7 @@ class CapacityPlanner:
             return round(factor * current, 9)
 
         def record(factor: float, found: Sequence[Evidence]) -> None:
-            self._record(scale(factor), found)
+            self.record(scale(factor), found)
 
         summary = PlanSummary(unit="/s" if scenario.load[name].rate else "users", current=current)
         search = None
@@ -189,7 +199,7 @@ class CapacityPlanner:
             original = self.runner.decide(variant)
             matrix = verify_matrix(self.runner, variant, original)
             if matrix.status != "pass" or at != highest:
-                self._record(at, [original, matrix] if matrix.status != "pass" else [matrix])
+                self.record(at, [original, matrix] if matrix.status != "pass" else [matrix])
             return SearchPointVerdict(matrix.status)
 
         space = SearchSpace(highest / UPDATE_LOAD_RANGE, highest, UPDATE_TOLERANCE)
@@ -215,7 +225,7 @@ class CapacityPlanner:
         self, base: Experiment, rule: StoppingRule, tolerance: float, on_load: _OnLoad | None = None
     ) -> MaxLoad | None:
         """Search for the max load with the tolerated crashes. By default, record each factor."""
-        on_load = on_load or self._record
+        on_load = on_load or self.record
         survived: list[Experiment] = []
 
         def iter_untested_crashes(peak: Experiment, rule: StoppingRule) -> Iterator[Evidence]:
@@ -244,81 +254,15 @@ class CapacityPlanner:
         )
         return search.run()
 
-    def find_min_nodes(self, base: Experiment, group: str) -> PlanSummary:
-        """Find the smallest number of nodes in a node group that meets all thresholds."""
-        current = base.system.nodes[group].count
-        max_count = self._compute_max_node_count(base.system, current)
-        space = SearchSpace(max_count, 1, 0.0, steps_per_unit=1)
-        simulate = partial(self.evaluate_node_count, base, group)
-        search = NodeSearch(self.runner, simulate, self.rule, current)
-        edge = search.run(space)
-        self._conclude(edge)
-        # The search assumes that more nodes never hurt, but they can change the placement.
-        count = edge.passing_bound
-        tried = [point.at or 0 for point in self.evaluated_points]
-        more = space.clamp(2 * (count or 0))
-        if count and more > max(tried) and search.evaluate(more).status == "fail":
-            self.non_monotonic_pairs = [(count, more)]
-            self.notes.append(message("analysis.not_monotone", passes=count, fails=more))
-        if edge.end_reason == "all_pass":
-            self.status = "found"
-        if edge.end_reason == "all_fail":
-            # The largest sizes exceed limits such as the subnet size. The largest one that could
-            # be simulated, or else the current size, shows what more nodes do not solve.
-            simulated = [point for point in self.evaluated_points if point.runs]
-            self.limiting_point = max(
-                simulated, key=lambda p: p.at or 0.0, default=self.evaluated_points[0]
-            )
-        low = None if edge.passing_bound is None else (edge.failing_bound or 0) + 1
-        return PlanSummary(
-            unit="nodes",
-            current=current,
-            value=edge.passing_bound,
-            low=low,
-            high=edge.passing_bound,
-        )
-
-    def _compute_max_node_count(self, scenario: Scenario, current: int) -> int:
-        """Return the largest size to try for a node group that has `current` nodes."""
-        limit = min(current * MAX_NODE_COUNT_FACTOR, 10_000)
-        services = scenario.services.values()
-        spares = self.goal.size
-        if not spares or any(each.is_global for each in services):
-            return limit
-        # Crashes in a large swarm take long to simulate, and further nodes would run no task.
-        task_count = sum(each.initial_task_count for each in services)
-        return min(limit, current + task_count + 2 * spares)
-
-    def evaluate_node_count(
-        self, base: Experiment, group: str, at: float, rule: StoppingRule | None = None
-    ) -> list[Evidence]:
-        """Verify the scenario with `at` nodes in a group, and record the outcome."""
-        variant, original_names = resize_group(base.system, group, round(at))
-        if isinstance(variant, Message):
-            found = [reject(base, variant)]
-            self._record(at, found)
-            return found
-        for text in variant.thresholds:
-            try:
-                parse_scenario_threshold(variant, text)
-            except ThresholdSyntaxError:
-                raise EngineError(
-                    f"threshold '{text}' names a node that the plan removes: use a wildcard, as in "
-                    "worker-*"
-                ) from None
-        found = verify(self.runner, base.with_system(variant), rule or self.rule, self.goal)
-        self._record(at, found, original_names)
-        return found
-
     def check_node_failure_tolerance(self, base: Experiment) -> PlanSummary:
         """Check whether the scenario still meets its thresholds when some of its nodes are down.
 
         The verdict is stored in `status`.
         """
-        self._record(None, verify(self.runner, base, self.rule, self.goal))
+        self.record(None, verify(self.runner, base, self.rule, self.goal))
         self.limiting_point = self.evaluated_points[0]
         self.status = self.limiting_point.status
-        self._add_notes_about_points(None)
+        self.add_notes_about_points(None)
         return PlanSummary(unit="nodes")
 
     def _conclude(self, edge: SearchResult) -> None:
@@ -334,7 +278,7 @@ class CapacityPlanner:
         has_both_bounds = edge.failing_bound is not None and edge.passing_bound is not None
         if edge.end_reason == "wide" and has_both_bounds:
             self.notes.append(message("analysis.too_few_runs", runs=self.options.max_runs))
-        self._add_notes_about_points(edge.passing_bound)
+        self.add_notes_about_points(edge.passing_bound)
 
     def _prefer_earlier_limit(self, edge: SearchResult) -> None:
         """Name a threshold that ends the passing range before the failing point's limit does."""
@@ -352,7 +296,7 @@ class CapacityPlanner:
             _, self.limiting_point = min(undecided, key=lambda pair: pair[0])
             self.notes.append(message("analysis.next_limit", reason=failing.reason))
 
-    def _add_notes_about_points(self, answer: float | None) -> None:
+    def add_notes_about_points(self, answer: float | None) -> None:
         """Add notes to the plan about lasting effects of crashes and inconclusive simulations.
 
         `answer` is the load or node count that the search found, if it found one.
@@ -367,18 +311,18 @@ class CapacityPlanner:
                 self.notes.append(message("analysis.undecided_point", reason=reason))
                 break
 
-    def _record(
+    def record(
         self, at: float | None, found: Sequence[Evidence], original_names: Mapping[str, str] = {}
     ) -> None:
         """Record the worst evidence at a load or node count."""
-        point = _build_point(at, found, original_names)
+        point = build_point(at, found, original_names)
         others = [each for each in self.evaluated_points if each.at != at]
         self.evaluated_points = [*others, point]
         if self.options.on_point is not None:
             self.options.on_point(point)
 
 
-def _build_point(
+def build_point(
     at: float | None, found: Sequence[Evidence], original_names: Mapping[str, str]
 ) -> PlanPoint:
     """Describe a load or node count by its worst evidence, or by the last of equally bad ones."""

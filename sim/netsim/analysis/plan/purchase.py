@@ -1,13 +1,17 @@
 """Answers `netsim plan --load`: what to change and to buy for a load, in steps.
 
-If no plan sustains the load, the steps are those for the highest load that can be reached.
+The plan arrives in stages: the calculated one, that for all nodes up, and that for the goals. The
+max loads and the worst failures come last, so an interruption keeps the steps. If no plan sustains
+the load, the steps are those for the highest load that can be reached.
 """
 
 from __future__ import annotations
 
+import math
 import shlex
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import cached_property
 from typing import Any
 
 from netsim.analysis.answer.defaults.table import describe_uses, find_in_max_load
@@ -15,32 +19,42 @@ from netsim.analysis.capacity.explain import explain_failure
 from netsim.analysis.capacity.result import MaxLoad
 from netsim.analysis.capacity.root_cause import explain_limit, find_root_cause
 from netsim.analysis.capacity.search import LoadSearch
-from netsim.analysis.experiment.evidence import Evidence, find_worst
+from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.judging import check_deployment
 from netsim.analysis.experiment.rates import compute_load_rps
 from netsim.analysis.experiment.replay import describe_command
+from netsim.analysis.experiment.stopping import LOAD, PROBE
 from netsim.analysis.failures.matrix import FailureMatrix
-from netsim.analysis.failures.schedule import simulate_all_rows, simulate_in_full
+from netsim.analysis.failures.schedule import simulate_in_full
 from netsim.analysis.failures.selection import parse_event_pattern
+from netsim.analysis.failures.thresholds import has_matrix_thresholds
+from netsim.analysis.goals.spares import NPlus, explain_outcome
+from netsim.analysis.hardware.offers import offer_growth
+from netsim.analysis.hardware.search import Candidate, HardwareSearch
+from netsim.analysis.plan.order import find_alternative, measure_monthly_cost
 from netsim.analysis.plan.planner import CapacityPlanner
-from netsim.analysis.plan.purchase_search import PurchaseSearch, group_into_steps
-from netsim.analysis.plan.result import Purchase, PurchaseStep, is_about_failures
+from netsim.analysis.plan.result import Purchase, PurchaseStage, is_about_failures
+from netsim.analysis.plan.steps import Step, describe_steps, divide_into_steps
 from netsim.analysis.recommend.catalog import explain_lack_of_change
-from netsim.analysis.recommend.change import ScenarioChange, join_changes
-from netsim.analysis.recommend.goals import explain_outcome
+from netsim.analysis.recommend.change import join_changes
 from netsim.analysis.recommend.patch import Patcher
-from netsim.analysis.recommend.rebalancing import list_rebalancing_notes
 from netsim.analysis.recommend.search import Changes
-from netsim.analysis.recommend.violations import Violations, list_causes_to_fix
-from netsim.core.errors import EngineError
+from netsim.analysis.recommend.violations import list_causes_to_fix
+from netsim.core.errors import EngineError, Interrupted
 from netsim.core.messages import Message, message
 from netsim.core.portability import make_relative_path
-from netsim.core.prices import HOURS_PER_MONTH
+from netsim.core.stats.intervals import Estimate
+from netsim.network.demand import compute_demand
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.scenario.goals import Goals
 from netsim.scenario.problems import format_key_path
 from netsim.scenario.schema.root import Scenario
+
+#: The worst failure is sought among this many, which screening expects to be the worst.
+MAX_SIMULATED_LOSSES = 3
+#: If no plan reaches the load, these shares of the highest one are planned for in turn.
+LOWER_LOAD_SHARES = (1, 0.9)
 
 
 @dataclass
@@ -52,9 +66,8 @@ class Purchaser:
         today: The swarm at its current load.
         load: The multiple of that which the plan is for.
         goals: The events that the swarm must survive there.
-        reload: As in `PurchaseSearch`.
+        reload: Reads the user's files with some values of `--set`, at a multiple of the load.
         patcher: Edits copies of the user's files. None if they are not regular files.
-        on_step: Receives what is being simulated.
         purchase: The result so far, which an interruption keeps.
     """
 
@@ -64,177 +77,237 @@ class Purchaser:
     goals: Goals
     reload: Callable[[Mapping[str, str], float], Experiment]
     patcher: Patcher | None
-    on_step: Callable[[Message], None]
     purchase: Purchase | None = None
+    _steps: Sequence[Step] = ()
 
     def run(self) -> None:
         """Find the steps, and then what each of them reaches."""
-        runner = self.planner.runner
-        self.on_step(message("purchase.today"))
-        max_load = None if check_deployment(self.today) else self.planner.search_as_run(self.today)
-        if max_load is None:
+        if check_deployment(self.today):
             raise EngineError("the scenario cannot be deployed; netsim check shows why")
-        current_rps = compute_load_rps(self.today.system, [max_load.peaks[0].pilot])
-        cause = find_root_cause(runner, max_load)
+        demand = compute_demand(self.planner.runner.models.get(self.today.loaded))
+        current_rps = sum(demand.rps_by_workload.values())
         self.purchase = Purchase(
             load_rps=self.load * current_rps,
             current_rps=current_rps,
-            max_rps=max_load.compute_rps(current_rps),
-            bottleneck=cause and cause.to_cause(),
-            current_monthly_cost=_measure_monthly_cost(self.today.system),
-            defaults=tuple(describe_uses(find_in_max_load(max_load))),
+            max_rps=Estimate(None),
+            current_monthly_cost=measure_monthly_cost(self.today.system),
             assumed=tuple(format_key_path(each.path) for each in self.today.system.assumptions),
         )
-        search = self._search(max_load, self.load)
-        if search.sustain_load():
-            self._conclude(search)
-        else:
-            search = self._settle_for_less(search)
-        self._describe(search)
+        with_goals = self._prepare_search(self.load, has_goals=True)
+        self._publish(with_goals, with_goals.calculate(), "calculated")
+        has_goals = bool(self.goals.list_thresholds()) or has_matrix_thresholds(self.today.system)
+        search = self._prepare_search(self.load, has_goals=False) if has_goals else with_goals
+        if not self._run_search(search, "all_nodes" if has_goals else "verified"):
+            self._settle_for_less(search)
+        elif has_goals:
+            self._meet_goals(search)
+        self._describe()
 
     def _update(self, **fields: Any) -> None:
         assert self.purchase is not None
         self.purchase = self.purchase.model_copy(update=fields)
 
-    def _search(self, max_load: MaxLoad, load: float, changes: Changes = ()) -> PurchaseSearch:
-        runner = self.planner.runner
-        return PurchaseSearch(
-            runner, self.today, max_load, load, self.goals, self.reload, self.on_step, changes
+    def _announce(self, code: str, **params: Any) -> None:
+        self.planner.announce(message(code, **params))
+
+    def _prepare_search(self, load: float, *, has_goals: bool, **known: Any) -> HardwareSearch:
+        texts = self.today.system.thresholds
+        kept = tuple(each for each in texts if has_goals or not is_about_failures(each))
+
+        def reload(changes: Changes) -> Experiment:
+            return replace(self.reload(_collect_values(changes), load), thresholds=kept)
+
+        return self.planner.prepare_search(
+            replace(self.today, thresholds=kept).at_load(load),
+            offer_growth(self.today.system),
+            self.planner.goal if has_goals else NPlus(),
+            reload=reload,
+            **known,
         )
 
-    def _conclude(self, search: PurchaseSearch) -> None:
-        """Set the status of a plan that sustains its load with all nodes up."""
-        if not search.survive_events():
-            self.planner.status = "impossible" if search.unmet_event else "inconclusive"
-            self._update(event=search.unmet_event, limit=self._explain_event(search))
-        elif (matrix := search.verify_matrix()) and matrix.status != "pass":
-            self.planner.status = matrix.status
-            check = matrix.worst_check
-            self._update(limit=message("purchase.missed", threshold=check.text if check else None))
-        else:
+    def _run_search(self, search: HardwareSearch, stage: PurchaseStage) -> bool:
+        """Run a search, and publish its plan if that is verified."""
+        try:
+            is_verified = search.run()
+        except Interrupted:
+            assert self.purchase is not None
+            is_first = self.purchase.stage == "calculated"
+            if search.best and search.found and search.found.is_met and is_first:
+                self._publish(search, search.best, "search")
+            raise
+        if is_verified:
+            self._accept(search, stage)
+        return is_verified
+
+    def _accept(self, search: HardwareSearch, stage: PurchaseStage) -> None:
+        assert search.best is not None
+        assert search.found is not None
+        assert self.purchase is not None
+        verified = search.found.evidence[0].experiment
+        seed = self.planner.runner.seed + verified.seed_offset
+        command = describe_command(
+            verified.scenario, seed=seed, runs=None, engine="auto", effort="verdict"
+        )
+        met = self.goals.list_options() if stage == "verified" else []
+        self._update(
+            verified_rps=search.today.load_factor * self.purchase.current_rps,
+            command=f"{command.format_for_shell()} {shlex.join(met)}".rstrip(),
+            alternative=find_alternative(search, search.best.size),
+        )
+        if stage == "verified":
             self.planner.status = "pass"
+        self._publish(search, search.best, stage)
 
-    def _explain_event(self, search: PurchaseSearch) -> Message | None:
-        found = search.unmet
-        system = self.today.system
-        if isinstance(found, Violations):
-            worst = find_worst(found.unmet)
-            causes = list_causes_to_fix(worst)
-            # The advice for a service that no other node can run already says so.
-            is_stranded = not worst.runs and any(x == "no_suitable_node" for x, _ in causes)
-            reason = None if is_stranded else explain_outcome(worst) or explain_failure(worst)
-        else:
-            known = found.list_causes() if found else []
-            reason = known[0].message if known else None
-            causes = [(each.code.value, each.where) for each in known]
-        return message(
-            "purchase.event", reason=reason, advice=explain_lack_of_change(system, causes)
+    def _publish(self, search: HardwareSearch, candidate: Candidate, stage: PurchaseStage) -> None:
+        self._set_steps(divide_into_steps(search, candidate))
+        self._update(stage=stage)
+        if self.planner.options.on_stage and self.purchase:
+            self.planner.options.on_stage(self.purchase, _find_currency(self.today.system))
+
+    def _set_steps(self, steps: Sequence[Step]) -> None:
+        self._steps = steps
+        self._update(steps=tuple(describe_steps(self.today.system, steps, self.patcher)), patch="")
+        if self.patcher and steps:
+            patch = self.patcher.build_patch(_join(steps))
+            self._update(patch=patch.format_diff(), patch_folder=make_relative_path(patch.folder))
+
+    def _meet_goals(self, all_nodes: HardwareSearch) -> None:
+        """Search with the goals. If that fails, the plan for all nodes up stays."""
+        search = self._prepare_search(
+            self.load,
+            has_goals=True,
+            settings=all_nodes.settings,
+            min_replicas=dict(all_nodes.min_replicas),
         )
-
-    def _settle_for_less(self, search: PurchaseSearch) -> PurchaseSearch:
-        """Name the limit that no change lifts, and return the search for the load below it."""
-        runner = self.planner.runner
-        today = search.max_load
-        worst = find_worst(search.unmet.evidence) if search.unmet else None
-        if worst and worst.runs and worst.point_status != "fail":  # It is only undecided.
+        if self._run_search(search, "verified"):
+            return
+        assert search.found is not None
+        worst = search.found.worst
+        check = worst.worst_check
+        case = worst.experiment.case
+        if check and check.needs_matrix:
+            self.planner.status = worst.status
+            self._update(limit=message("purchase.missed", threshold=check.text))
+        elif worst.point_status == "fail":
+            self.planner.status = "impossible"
+            self._update(event=case and case.description, limit=self._explain_event(worst))
+        else:
             self._update(limit=explain_outcome(worst))
-            return search
+
+    def _explain_event(self, worst: Evidence) -> Message:
+        causes = list_causes_to_fix(worst)
+        # The advice for a service that no other node can run already says so.
+        is_stranded = not worst.runs and any(x == "no_suitable_node" for x, _ in causes)
+        reason = None if is_stranded else explain_outcome(worst) or explain_failure(worst)
+        advice = explain_lack_of_change(self.today.system, causes)
+        return message("purchase.event", reason=reason, advice=advice)
+
+    def _settle_for_less(self, search: HardwareSearch) -> None:
+        """Name the limit that no change lifts, and plan for the load below it."""
+        assert search.best is not None
+        assert search.found is not None
+        worst = search.found.worst
+        if worst.point_status != "fail":  # It is only undecided.
+            self._publish(search, search.best, "search")
+            self._update(limit=explain_outcome(worst))
+            return
         self.planner.status = "impossible"
-        self.on_step(message("purchase.highest"))
-        best = self._find_max_load(today, search.changes, today.sustained or 1.0) or today
-        cause = find_root_cause(runner, best) if best.factor.value else None
-        if best.sustained >= self.load and worst:  # The scenario's own events fail.
+        self._set_steps(())
+        self._update(stage=None)
+        today = self._max_load
+        self._announce("purchase.highest")
+        changes = search.best.list_changes(self.today.system)
+        best = self._find_max_load(changes, today.sustained or 1.0) or today
+        if best.sustained >= self.load or not worst.runs:  # The scenario's own events fail.
             self._update(limit=explain_outcome(worst) or explain_failure(worst))
-            return self._search(today, 0)
+            return
+        cause = find_root_cause(self.planner.runner, best) if best.factor.value else None
         self._update(limit=cause.to_cause().message if cause else explain_limit(best))
         reached = best.factor.low or 0.0
-        if reached > (today.factor.high or today.sustained):
-            lower = self._search(today, float(f"{reached:.3g}"), search.changes)
-            if lower.sustain_load():
-                return lower
-        return self._search(today, 0)
+        for share in LOWER_LOAD_SHARES:
+            load = float(f"{share * reached:.3g}")
+            if load <= (today.factor.high or today.sustained):
+                return
+            lower = self._prepare_search(load, has_goals=False, settings=search.settings)
+            if self._run_search(lower, "all_nodes"):
+                return
 
-    def _describe(self, search: PurchaseSearch) -> None:
-        """Add the steps of a search. With a load of 0, it has found nothing worth doing."""
+    @cached_property
+    def _max_load(self) -> MaxLoad:
+        """Today's max load, which is that of `netsim run`."""
         assert self.purchase is not None
-        changes = search.changes
-        steps = self._group(changes)
-        if self.patcher and changes:
-            patch = self.patcher.build_patch([part for step in steps for part in step])
-            folder = make_relative_path(patch.folder)
-            self._update(patch=patch.format_diff(), patch_folder=folder)
-        self._update(steps=tuple(self._iter_steps(search, steps)))
-        system = self.today.system
-        self.planner.notes += list_rebalancing_notes(
-            system, self.today.with_changes(changes).system
+        self._announce("purchase.today")
+        found = self.planner.search_as_run(self.today)
+        if found is None:
+            raise EngineError("the scenario cannot be deployed; netsim check shows why")
+        current_rps = compute_load_rps(self.today.system, [found.peaks[0].pilot])
+        ratio = current_rps / (self.purchase.current_rps or current_rps)  # It is 1 for a rate.
+        cause = find_root_cause(self.planner.runner, found)
+        self._update(
+            load_rps=self.load * current_rps,
+            current_rps=current_rps,
+            verified_rps=self.purchase.verified_rps and ratio * self.purchase.verified_rps,
+            max_rps=found.compute_rps(current_rps),
+            bottleneck=cause and cause.to_cause(),
+            defaults=tuple(describe_uses(find_in_max_load(found))),
         )
-        self.on_step(message("purchase.failures"))
+        return found
+
+    def _describe(self) -> None:
+        """Add the max load after each step, and the worst failures."""
+        max_loads = self._measure_steps()
+        lowering = self._find_lowering_setting(max_loads)
+        if lowering is not None:
+            steps = list(self._steps)
+            self._set_steps([*steps[:lowering], *steps[lowering + 1 :], steps[lowering]])
+            max_loads = self._measure_steps()
+        assert self.purchase is not None
+        rates = _list_rates(self.purchase.max_rps, max_loads, self.purchase.current_rps)
+        rates += rates[-1:]  # The figures assume that the tasks have spread.
+        described = zip(self.purchase.steps, rates, strict=False)
+        self._update(steps=tuple(x.model_copy(update={"max_rps": rps}) for x, rps in described))
+        self._announce("purchase.failures")
         self._update(worst_before=self._find_worst_failure(self.today))
-        verified = search.verified if search.load else ()
-        if verified and find_worst(verified).status == "pass":
-            final = self.reload(_collect_values(changes), search.load)
-            seed = self.planner.runner.seed
-            command = describe_command(
-                final.scenario, seed=seed, runs=None, engine="auto", effort="verdict"
-            )
-            met = self.goals.list_options() if self.planner.status == "pass" else []
-            self._update(
-                verified_rps=search.load * self.purchase.current_rps,
-                command=f"{command.format_for_shell()} {shlex.join(met)}".rstrip(),
-            )
+        if self.purchase.verified_rps:
+            load = float(f"{self.purchase.verified_rps / self.purchase.current_rps:.9g}")
+            final = self.reload(_collect_values(_join(self._steps)), load)
             self._update(worst_after=self._find_worst_failure(final))
 
-    def _group(self, changes: Changes) -> list[Changes]:
-        """Return the steps in an order in which each can be deployed.
-
-        Replicas that do not fit on today's nodes belong to the purchase that makes room for them.
-        """
-        steps: list[Changes] = []
-        waiting: Changes = ()
-        for group in group_into_steps(changes):
-            earlier = [each for step in steps for each in step]
-            is_bought = group[0].cost == "hardware"
-            if not is_bought and check_deployment(self.today.with_changes([*earlier, *group])):
-                waiting += group
-            else:
-                steps.append(group)
-        return [*steps[:-1], steps[-1] + waiting] if steps else [waiting] * bool(waiting)
-
-    def _iter_steps(self, search: PurchaseSearch, steps: list[Changes]) -> Iterator[PurchaseStep]:
+    def _measure_steps(self) -> list[MaxLoad | None]:
         assert self.purchase is not None
-        done: Changes = ()
-        load = search.max_load.sustained or 1.0
-        for number, step in enumerate(steps, 1):
-            self.on_step(message("purchase.step", number=number, total=len(steps)))
-            before = self.today.with_changes(done).system
-            done += step
-            is_last = number == len(steps)
-            start = search.load if is_last else load
-            found = self._find_max_load(search.max_load, done, start, is_rough=not is_last)
+        load = self._max_load.sustained or 1.0
+        total = len(self._steps)
+        max_loads = []
+        for number in range(1, total + 1):
+            self._announce("purchase.step", number=number, total=total)
+            if number == total and self.purchase.verified_rps:
+                load = self.purchase.verified_rps / self.purchase.current_rps
+            found = self._find_max_load(_join(self._steps[:number]), load, is_rough=number < total)
             load = (found and found.sustained) or load
-            joined = join_changes(step)
-            is_bought = any(each.cost == "hardware" for each in step)
-            after = self.today.with_changes(done).system
-            manual = self.patcher.edit(done).manual if self.patcher else done
-            yield PurchaseStep(
-                kind="buy" if is_bought else "change",
-                set=dict(joined.cli_overrides),
-                monthly_cost=_measure_added_cost(before, after),
-                changes=joined.instructions,
-                machine=_name_machine(step[0], after) if is_bought else None,
-                notes=joined.list_notes(),
-                max_rps=found.compute_rps(self.purchase.current_rps) if found else None,
-                event=next(filter(None, map(search.events.get, step[0].cli_overrides)), None),
-                is_in_patch=not any(each in manual for each in step),
-            )
+            max_loads.append(found)
+        return max_loads
+
+    def _find_lowering_setting(self, max_loads: Sequence[MaxLoad | None]) -> int | None:
+        """Return the first free step that today's nodes do worse with, or have no room for."""
+        before = self._max_load.factor.low or 0.0
+        for index, (step, found) in enumerate(zip(self._steps[:-1], max_loads, strict=False)):
+            is_lower = found is None or (found.factor.high or math.inf) <= before
+            if is_lower and not (step.is_bought or step.makes_room):
+                return index
+            before = (found.factor.low or 0.0) if found else before
+        return None
 
     def _find_max_load(
-        self, today: MaxLoad, changes: Changes, first_load: float, *, is_rough: bool = False
+        self, changes: Changes, first_load: float, *, is_rough: bool = False
     ) -> MaxLoad | None:
         if check_deployment(self.today.with_changes(changes)):
             return None
+        today = self._max_load
         peaks = [peak.with_changes(changes) for peak in today.peaks]
-        search = LoadSearch(self.planner.runner, peaks, stop=lambda: is_rough and today.is_costly)
+        rule = PROBE if is_rough else LOAD
+        search = LoadSearch(
+            self.planner.runner, peaks, rule, stop=lambda: is_rough and today.is_costly
+        )
         return search.run(first_load=first_load)
 
     def _find_worst_failure(self, base: Experiment) -> FailureImpact | None:
@@ -252,45 +325,34 @@ class Purchaser:
         if not matrix.series:
             return None
         # A collapse takes long to simulate, and the other zones or nodes would only repeat it.
-        riskiest = matrix.series[0]
-        if riskiest.is_nearly_full:
-            simulate_in_full(matrix, [riskiest])
-        if not any(run.impact.problem for run in riskiest.runs):
-            simulate_all_rows(matrix)
-        row = next(row for row, series in matrix.list_rows() if series.during)
-        return row.model_copy(update={"series": None, "errors_by_cause": None})
+        del matrix.series[1 if matrix.series[0].is_nearly_full else MAX_SIMULATED_LOSSES :]
+        simulate_in_full(matrix, matrix.series)
+        row = next((row for row, series in matrix.list_rows() if series.during), None)
+        return row and row.model_copy(update={"series": None, "errors_by_cause": None})
 
 
 def _collect_values(changes: Changes) -> Mapping[str, str]:
     return join_changes(changes).cli_overrides if changes else {}
 
 
-def _name_machine(change: ScenarioChange, after: Scenario) -> str | None:
-    """Return the type of the nodes that a change adds. One that resizes them names it itself."""
-    path = next(iter(change.values_by_key_path), ())
-    is_count = change.adds_nodes and path[0] == "nodes" and path[2:] == ("count",)
-    return after.nodes[str(path[1])].machine if is_count else None
+def _join(steps: Sequence[Step]) -> Changes:
+    return tuple(change for step in steps for change in step.changes)
 
 
-def _measure_monthly_cost(scenario: Scenario) -> float | None:
-    return scenario.price.per_h * HOURS_PER_MONTH if scenario.price else None
+def _find_currency(scenario: Scenario) -> str | None:
+    return next((each.price.currency for each in scenario.nodes.values() if each.price), None)
 
 
-def _measure_added_cost(before: Scenario, after: Scenario) -> float | None:
-    """Return what the changed hardware costs more in a month, or None if any of it has no price."""
-    if (before.fabric, before.hypervisors) != (after.fabric, after.hypervisors):
-        return None
-    added_per_h = 0.0
-    for name, new in after.nodes.items():
-        old = before.nodes[name]
-        if (old.count, old.cores, old.memory, old.nic) == (
-            new.count,
-            new.cores,
-            new.memory,
-            new.nic,
-        ):
-            continue
-        if not (old.price and new.price):
-            return None
-        added_per_h += new.count * new.price.per_h - old.count * old.price.per_h
-    return added_per_h * HOURS_PER_MONTH
+def _list_rates(
+    today_rps: Estimate, max_loads: Sequence[MaxLoad | None], current_rps: float
+) -> list[Estimate | None]:
+    """Return the max loads in req/s. One whose range has the value before it keeps that value."""
+    rates: list[Estimate | None] = []
+    before = today_rps.value or 0.0
+    for found in max_loads:
+        rps = found.compute_rps(current_rps) if found else None
+        if rps and rps.value is not None and rps.value < before <= (rps.high or math.inf):
+            rps = replace(rps, value=before)
+        rates.append(rps)
+        before = (rps and rps.value) or before
+    return rates

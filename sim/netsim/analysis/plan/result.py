@@ -22,6 +22,7 @@ from netsim.scenario.goals import Goals
 PlanStatus = Literal["found", "impossible", "pass", "fail", "inconclusive"]
 
 
+PurchaseStage = Literal["calculated", "search", "all_nodes", "verified"]
 MONTHS_PER_PERIOD = {"day": 12 / 365, "week": 84 / 365, "month": 1, "quarter": 3, "year": 12}
 
 
@@ -266,6 +267,35 @@ def is_about_failures(threshold: str) -> bool:
     return threshold.startswith(("failure_matrix.", "redundancy."))
 
 
+class OrderLine(AnalysisModel):
+    """Some machines to buy for one group.
+
+    Attributes:
+        group: The group.
+        quantity: The number of machines.
+        machine: Their type, if the group has one.
+        cores: The CPUs of each.
+        unit_monthly_cost: The price of each. None if it is unknown.
+        replaces: The machines that they replace, if they are larger than today's.
+        price_date: The date of the catalog's price, if it is that.
+    """
+
+    group: str
+    quantity: int
+    machine: str | None
+    cores: int
+    unit_monthly_cost: RoundedFloat | None
+    replaces: OrderLine | None = None
+    price_date: str | None = None
+
+
+class PurchaseAlternative(AnalysisModel):
+    """The cheapest hardware of the other kind, more nodes or larger ones. It is only calculated."""
+
+    order: tuple[OrderLine, ...]
+    monthly_cost: RoundedFloat
+
+
 class PurchaseStep(AnalysisModel):
     """One step of a plan for a load.
 
@@ -279,6 +309,8 @@ class PurchaseStep(AnalysisModel):
         max_rps: The max load with all nodes up, after this and all earlier steps.
         event: The failure or update that needs it, if the load alone does not.
         is_in_patch: False if it must be made by hand.
+        order: The machines that it buys.
+        reason: What fails without it.
     """
 
     kind: Literal["change", "buy"]
@@ -290,6 +322,8 @@ class PurchaseStep(AnalysisModel):
     max_rps: Estimate | None = None
     event: FailureCase | None = None
     is_in_patch: bool = True
+    order: tuple[OrderLine, ...] = ()
+    reason: Message | None = None
 
 
 class Purchase(AnalysisModel):
@@ -300,8 +334,8 @@ class Purchase(AnalysisModel):
         current_rps: Today's load.
         max_rps: Today's max load.
         bottleneck: What limits that.
-        current_monthly_cost: The cost of today's nodes.
-        steps: The changes, and then the purchases.
+        current_monthly_cost: The cost of today's nodes, without those that netsim has assumed.
+        steps: The changes and purchases, in an order in which none lowers the max load.
         verified_rps: The load at which a plain run with all steps has passed. It is below
             `load_rps` if no plan reaches that.
         command: The command for that run.
@@ -313,6 +347,9 @@ class Purchase(AnalysisModel):
         assumed: The keys whose values an import has only assumed.
         patch: The steps as a diff for `git apply`.
         patch_folder: The folder to which its paths are relative.
+        stage: How far the steps have got: only `calculated`, passed by the runs of the `search`,
+            verified with `all_nodes` up, or `verified` with the goals.
+        alternative: Other hardware that would do as well.
     """
 
     load_rps: RoundedFloat
@@ -331,6 +368,8 @@ class Purchase(AnalysisModel):
     assumed: tuple[str, ...] = ()
     patch: str = ""
     patch_folder: str = "."
+    stage: PurchaseStage | None = None
+    alternative: PurchaseAlternative | None = None
 
     @computed_field  # type: ignore[prop-decorator]
     @property
@@ -338,6 +377,12 @@ class Purchase(AnalysisModel):
         """What all steps cost more in a month. None if a price is unknown."""
         costs = [step.monthly_cost for step in self.steps]
         return None if None in costs else math.fsum(filter(None, costs))
+
+    @property
+    def new_monthly_cost(self) -> float | None:
+        """What all nodes cost after the steps. None if a price is unknown."""
+        current, added = self.current_monthly_cost, self.monthly_cost
+        return None if current is None or added is None else current + added
 
 
 class PlanPrice(AnalysisModel):
@@ -381,8 +426,7 @@ class PlanData(AnalysisModel):
         machine: The cheapest machine type that passes, if that was the question.
         count: The number of those machines.
         monthly_cost: Their cost per month, without other node groups.
-        changes: The settings, replicas, workers and limits that no hardware passes without. The
-            answer includes them.
+        changes: The settings, replicas, workers and limits that the answer needs and includes.
         set: The same changes as values for `--set`, by path.
         diff: The lines of the stack file or scenario that they alter.
         candidates: The answer, why each type fails at a lower cost, and some more expensive

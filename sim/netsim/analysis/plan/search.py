@@ -2,25 +2,27 @@
 
 from __future__ import annotations
 
+import math
 import os
 import re
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from datetime import date
 
 from netsim.analysis.capacity.search import TOLERANCE
 from netsim.analysis.experiment.effort import EFFORTS, SEARCH_EFFORT
-from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
+from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.models import own_invalid_variants
 from netsim.analysis.experiment.rates import has_only_users_without_think_time
-from netsim.analysis.experiment.runner import Execution, open_runner
-from netsim.analysis.experiment.stopping import LOAD, PROBE
+from netsim.analysis.experiment.runner import Execution, Runner, open_runner
+from netsim.analysis.goals.spares import NPlus, list_redundancy_caveats, must_survive_spine
+from netsim.analysis.hardware.catalog import MachineType, load_machine_types
 from netsim.analysis.loading import InputFiles, load
-from netsim.analysis.plan.catalog import MachineType, load_machine_types
-from netsim.analysis.plan.cheapest import CheapestMachineSearch, compute_cpu_demand
 from netsim.analysis.plan.forecast import DEFAULT_MONTHS, MAX_MONTHS, Forecaster
+from netsim.analysis.plan.nodes import GroupSizer, require_lasting_thresholds
+from netsim.analysis.plan.order import find_price_source
 from netsim.analysis.plan.planner import (
     CapacityPlanner,
     SearchOptions,
@@ -31,16 +33,13 @@ from netsim.analysis.plan.result import (
     PlanCandidate,
     PlanData,
     PlanManifest,
-    PlanPoint,
     PlanPrice,
     PlanQuestion,
     PlanSummary,
 )
-from netsim.analysis.plan.sizing import find_service_changes, size_services
 from netsim.analysis.plan.thresholds import expand_thresholds
 from netsim.analysis.progress import ProgressCallbacks
 from netsim.analysis.recommend.change import ScenarioChange
-from netsim.analysis.recommend.goals import NPlus, list_redundancy_caveats, must_survive_spine
 from netsim.analysis.recommend.node_counts import add_nodes, lacks_nodes, resize_group
 from netsim.analysis.recommend.patch import Patcher, describe_edits
 from netsim.analysis.recommend.rebalancing import list_rebalancing_notes
@@ -48,13 +47,11 @@ from netsim.analysis.result_base import get_hostnames, require_known_name
 from netsim.core.errors import EngineError, Interrupted
 from netsim.core.interrupt import stop_promptly
 from netsim.core.messages import Message, message
-from netsim.core.prices import parse_price
 from netsim.network.build import build_model
 from netsim.results.cost import estimate_price
 from netsim.results.docker_releases import list_newer_release_notes
 from netsim.results.schema.manifest import ScenarioIdentity
 from netsim.scenario.goals import Goals
-from netsim.scenario.instance_types import load_machine_catalog
 from netsim.scenario.load_factor import compute_load_factor_for_rate
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import ScenarioError
@@ -73,10 +70,17 @@ class _Answer:
     """The outcome of a search so far, which an interruption keeps."""
 
     summary: PlanSummary
-    candidates: list[PlanCandidate] = field(default_factory=list)
-    change: ScenarioChange | None = None
+    sizer: GroupSizer | None = None
     forecaster: Forecaster | None = None
     purchaser: Purchaser | None = None
+
+    @property
+    def candidates(self) -> list[PlanCandidate]:
+        return self.sizer.candidates if self.sizer else []
+
+    @property
+    def change(self) -> ScenarioChange | None:
+        return self.sizer.change if self.sizer else None
 
 
 def plan(
@@ -122,7 +126,7 @@ def plan(
         own_invalid_variants(original),
         open_runner(execution, effort, seed, engine) as runner,
         suppress(Interrupted),
-        stop_promptly(runner.stop),
+        stop_promptly(_limit_time(runner, search.max_time_s)),
     ):
         goal = NPlus(question.n_plus, question.accept, question.spine_down, question.zone_down)
         planner = CapacityPlanner(runner, goal, search)
@@ -148,13 +152,15 @@ def plan(
         answer.summary = answer.summary.model_copy(update={"value": best.count})
         notes += _list_price_source(machine)
     notes += _list_notes_on_new_nodes(scenario, question, answer, machine)
-    price = types[0].price if types else scenario.price
+    prices = [types[0].price] if types else [each.price for each in scenario.nodes.values()]
+    price = next(filter(None, prices), None)
+    is_verified = is_purchase and planner.status == "pass"
     return PlanData(
         scenario=ScenarioIdentity(name=scenario.name, sha256=scenario.sha256),
         question=question,
         thresholds=(*stated, *implicit),
         implicit_thresholds=len(implicit),
-        status="inconclusive" if is_interrupted else planner.status,
+        status="inconclusive" if is_interrupted and not is_verified else planner.status,
         summary=answer.summary,
         machine=best.machine if best else None,
         count=best.count if best else None,
@@ -185,6 +191,14 @@ def plan(
     )
 
 
+def _limit_time(runner: Runner, max_time_s: float | None) -> Callable[[], bool]:
+    """Let a runner also stop after some time, and return its new test."""
+    is_interrupted = runner.stop
+    deadline_s = time.monotonic() + (max_time_s or math.inf)
+    runner.stop = lambda: is_interrupted() or time.monotonic() > deadline_s
+    return runner.stop
+
+
 def asks_for_purchase(question: PlanQuestion, overrides: Overrides) -> bool:
     """Return whether a load is given with no other question."""
     has_load = overrides.load != 1 or overrides.load_rps or overrides.service_rps
@@ -206,6 +220,9 @@ def _prepare_purchase(
     factor = target.scenario.overrides.load
     if overrides.load_rps and not scenario.is_load_assumed:
         factor = overrides.load * compute_load_factor_for_rate(scenario, overrides.load_rps)
+    elif scenario.is_load_assumed and overrides.load_rps:  # A rate states today's load.
+        current, factor = replace(overrides, load=1.0), overrides.load
+        scenario = load(file, current)
     elif scenario.is_load_assumed:
         current, scenario, factor = overrides, target.scenario, 1.0
 
@@ -223,7 +240,6 @@ def _prepare_purchase(
         goals,
         reload,
         Patcher(scenario, current) if is_patchable else None,
-        planner.options.on_step or (lambda _: None),
     )
 
 
@@ -244,13 +260,17 @@ def _run_search(
     answer: _Answer,
 ) -> None:
     """Run the search that the question asks for, and fill in `answer` as it proceeds."""
-    if question.cheapest is not None:
-        current = base.system.nodes[question.cheapest].count
-        answer.summary = PlanSummary(unit="nodes", current=current)
-        answer.candidates, answer.change = _find_cheapest_machines(
-            planner, base, question.cheapest, types, question.margin
-        )
-    elif question.growth and question.min_nodes is None:
+    if (group := _get_resized_group(question)) is not None:
+        require_lasting_thresholds(base.system, group)
+        sizer = answer.sizer = GroupSizer(planner, base, group)
+        try:
+            if question.cheapest is None:
+                sizer.find_min_nodes()
+            else:
+                sizer.find_cheapest(types, question.margin)
+        finally:
+            answer.summary = sizer.summary
+    elif question.growth:
         answer.summary = PlanSummary(unit="/s")
         answer.forecaster = Forecaster(planner, question.growth, question.start or date.today())
         answer.forecaster.run(base, question.months)
@@ -258,33 +278,8 @@ def _run_search(
         answer.summary = planner.find_max_load(base, question.max_load)
         if Goals().include(parse_thresholds(base.system)).zero_downtime:
             answer.summary = planner.limit_by_updates(base, question.max_load, answer.summary)
-    elif question.min_nodes is not None:
-        _find_min_nodes(planner, base, question.min_nodes, answer)
     else:
         answer.summary = planner.check_node_failure_tolerance(base)
-
-
-def _find_min_nodes(
-    planner: CapacityPlanner, base: Experiment, group: str, answer: _Answer
-) -> None:
-    """Search for the fewest nodes. If no count passes, change the services and search again."""
-    answer.summary = planner.find_min_nodes(base, group)
-    point = planner.limiting_point
-    if (
-        planner.status != "impossible"
-        or not (point and point.runs and point.at)
-        or point.nodes_down
-    ):
-        return
-    ample = base.with_system(add_nodes(base.system, group, round(point.at)))
-    change = find_service_changes(planner.runner, ample)
-    if change is None:
-        return
-    retry = CapacityPlanner(planner.runner, planner.goal, planner.options)
-    summary = retry.find_min_nodes(base.with_changes([change]), group)
-    if retry.status != "impossible":
-        answer.summary, answer.change = summary, change
-        vars(planner).update(vars(retry), notes=[*change.list_notes(), *retry.notes])
 
 
 def _get_resized_group(question: PlanQuestion) -> str | None:
@@ -395,92 +390,9 @@ def _validate_plan_goal(question: PlanQuestion, *, has_catalog: bool, has_load: 
         raise EngineError("--start requires --growth")
 
 
-def _find_cheapest_machines(
-    planner: CapacityPlanner,
-    base: Experiment,
-    group: str,
-    types: Sequence[MachineType],
-    margin: float,
-) -> tuple[list[PlanCandidate], ScenarioChange | None]:
-    """Size the services, search for the cheapest machines, and update `planner` with the result."""
-    runner = planner.runner
-    # The points of the candidates are not those of the plan, so another planner collects them.
-    verifier = CapacityPlanner(runner, planner.goal, replace(planner.options, on_point=None))
-    base = base.at_load(1 + margin)
-    peak = select_held_peaks(base.list_peaks())[0]
-    demand = compute_cpu_demand(peak.loaded)
-    if change := size_services(runner, base, group, types, demand):
-        base = base.with_changes([change])
-        planner.notes += change.list_notes()
-    experiments: dict[tuple[str, int], Experiment] = {}
-
-    def simulate(machine: MachineType, count: int) -> PlanPoint:
-        variant = base.with_system(machine.apply_to(base.system, group))
-        evidence = verifier.evaluate_node_count(variant, group, count)
-        experiments[machine.name, count] = evidence[0].experiment
-        return verifier.evaluated_points[-1]
-
-    scenario = peak.on(base).loaded
-    on_point = planner.options.on_point
-    search = CheapestMachineSearch(
-        scenario, group, planner.goal, demand, simulate, on_point, margin
-    )
-    try:
-        candidates = search.run(types)
-        for row, each in enumerate(candidates):
-            if each.status == "pass":
-                experiment = experiments[each.machine, each.count]
-                candidates[row] = _add_headroom(verifier, each, experiment, margin)
-    except Interrupted:
-        return sorted(search.simulated.values(), key=lambda each: each.monthly_cost), change
-    _conclude_cheapest(planner, search, candidates)
-    return candidates, change
-
-
-def _add_headroom(
-    planner: CapacityPlanner, candidate: PlanCandidate, experiment: Experiment, margin: float
-) -> PlanCandidate:
-    """Search for the max load of a candidate that passed, and return it with its headroom."""
-    # The headroom is only an estimate, and crashes take long to simulate.
-    rule = PROBE if planner.goal.size else LOAD
-    max_load = planner.search_loads(experiment.at_load(1), rule, TOLERANCE)
-    if not max_load:
-        return candidate
-    return candidate.model_copy(update={"headroom": max(margin, max_load.sustained - 1)})
-
-
-def _conclude_cheapest(
-    planner: CapacityPlanner, search: CheapestMachineSearch, candidates: Sequence[PlanCandidate]
-) -> None:
-    """Set the planner's status, limiting point and notes from a finished machine search."""
-    undecided = [f"{c.count} x {c.machine}" for c in candidates if c.status == "inconclusive"]
-    if undecided:
-        planner.notes.append(message("analysis.undecided_machines", candidates=undecided))
-    if search.best:
-        planner.status = "found"
-        planner.notes += search.best.notes
-        unsized = [
-            name
-            for name, spec in search.scenario.services.items()
-            if not (spec.resources.reservations.memory or spec.resources.limits.memory)
-        ]
-        planner.notes.append(message("analysis.machine_assumptions", services=unsized))
-    else:
-        planner.status = "inconclusive" if undecided else "impossible"
-        if simulated := search.simulated.values():
-            planner.limiting_point = max(simulated, key=lambda each: each.monthly_cost)
-        if len(search.scenario.nodes) > 1:
-            planner.notes.append(message("analysis.one_group", group=search.group))
-    if search.margin:
-        planner.notes.append(message("analysis.margin", margin=search.margin))
-
-
 def _list_price_source(machine: MachineType) -> list[Message]:
-    """Say where a price comes from, if it is that of the built-in catalog."""
-    listed = load_machine_catalog().get(machine.spec.machine or "", {}).get("price")
-    if listed and parse_price(listed.value) == machine.price:
-        return [message("analysis.price_source", source=listed.source)]
-    return []
+    source = find_price_source(machine.spec)
+    return [message("analysis.price_source", source=source)] if source else []
 
 
 def _list_notes_on_new_nodes(

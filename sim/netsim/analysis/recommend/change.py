@@ -350,6 +350,14 @@ def change_node_count(scenario: Scenario, group: str, new: int) -> ScenarioChang
     return ScenarioChange(values, overrides, (step,))
 
 
+def change_cores(
+    scenario: Scenario, group: str, new: int, note: Message | None = None
+) -> ScenarioChange:
+    """Return the change that gives each node of a group `new` CPUs."""
+    step = message("change.cores", group=group, old=scenario.nodes[group].cores, new=new)
+    return ScenarioChange.from_keys_and_value([("nodes", group, "cores")], new, step, note=note)
+
+
 def count_additions(change: ScenarioChange) -> int:
     """Return the workers or replicas that a change adds, if that is all it does."""
     step, *others = change.instructions

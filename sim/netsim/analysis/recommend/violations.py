@@ -19,6 +19,7 @@ from netsim.analysis.experiment.judging import check_deployment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import CLEAR_MARGIN, StoppingRule
 from netsim.analysis.failures.resolving import resolve_event
+from netsim.analysis.goals.spares import find_damage, is_unnoticed
 from netsim.analysis.recommend.change import ScenarioChange
 from netsim.analysis.recommend.event_causes import (
     iter_event_causes,
@@ -26,7 +27,6 @@ from netsim.analysis.recommend.event_causes import (
     propose_changes_for_warnings,
     propose_shorter_phases,
 )
-from netsim.analysis.recommend.goals import find_damage, is_unnoticed
 from netsim.analysis.recommend.proposals import propose_changes, propose_together
 from netsim.analysis.recommend.search import Assessment, Objective
 from netsim.core.cause import Cause, has_trait

@@ -16,7 +16,8 @@ if TYPE_CHECKING:
 
 def render_purchase(plan: PlanData, purchase: Purchase) -> str:
     """Return a plan for a load as a self-contained HTML document."""
-    figures = {"steps": _build_step_chart(purchase)}
+    has_max_loads = any(step.max_rps for step in purchase.steps)
+    figures = {"steps": _build_step_chart(purchase)} if has_max_loads else {}
     return render_page("purchase.html.j2", figures, plan=plan, text=PurchaseText(plan, purchase))
 
 

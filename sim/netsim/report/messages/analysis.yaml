@@ -16,6 +16,8 @@ too_few_cpus: >-
   {{ "can sustain only" if is_burstable else "can use only" }} {{ available | number }}{{ " without CPU credits" if is_burstable }}
 too_little_memory: >-
   the tasks of one node may use {{ needed_bytes | bytes }} of its {{ size_bytes | bytes }} of memory
+slower: is calculated to be slower than a size that costs no more, so it was not simulated
+tasks_do_not_fit: the tasks do not fit, or leave no node to take over from another
 not_simulated: costs more, so it was not simulated
 runs_out: "the load exceeds the {{ resource }} in the long run"
 

@@ -67,7 +67,7 @@ def render_plan_text(
         format_section("THRESHOLDS", *thresholds),
         format_section("RESULT", format_table(facts)),
         format_section(
-            "CHANGES (no hardware passes without them)",
+            "CHANGES (the answer needs them)",
             *(wrap(each, "  - ") for each in list_plan_changes(plan)),
             format_diff(plan.diff),
         ),

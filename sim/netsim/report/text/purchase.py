@@ -4,9 +4,15 @@ from __future__ import annotations
 
 import os
 import shlex
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
-from netsim.analysis.plan.result import PlanData, Purchase, PurchaseStep, is_about_failures
+from netsim.analysis.plan.result import (
+    OrderLine,
+    PlanData,
+    Purchase,
+    PurchaseStep,
+    is_about_failures,
+)
 from netsim.core.file_patch import format_apply_command
 from netsim.core.formatting import format_count, format_rps, join_with_conjunction
 from netsim.core.prices import HOURS_PER_MONTH, format_monthly_cost
@@ -32,6 +38,18 @@ PATCH_FILE = "plan.patch"
 MAX_NAMED_CHANGES, MAX_ASSUMPTIONS = 4, 2
 #: A lasting outage names this many of the services that it takes down.
 MAX_NAMED_SERVICES = 2
+_UNFINISHED_STAGES = {
+    None: "The plan is not complete.",
+    "calculated": "These steps are only calculated, and not verified.",
+    "search": "These steps have passed the runs of the search, but are not verified.",
+    "all_nodes": "These steps are verified only with all nodes up.",
+}
+_STAGE_TITLES = {
+    "calculated": "Calculated, not yet verified",
+    "search": "Not verified",
+    "all_nodes": "Verified with all nodes up",
+    "verified": "Verified",
+}
 
 
 class PurchaseText:
@@ -62,8 +80,8 @@ class PurchaseText:
     def verdict(self) -> tuple[str, str]:
         """A word such as PASS, and the answer."""
         purchase = self.purchase
-        if self.plan.manifest.interrupted:
-            return "INTERRUPTED", "The plan is not complete."
+        if self.plan.manifest.interrupted and self.plan.status != "pass":
+            return "INTERRUPTED", _UNFINISHED_STAGES[purchase.stage]
         if self.plan.status == "pass":
             return "PASS", f"{self._summarize_steps()} Verified at {self.goal}."
         limit = drop_period(self._rename(render(purchase.limit))) if purchase.limit else ""
@@ -89,6 +107,8 @@ class PurchaseText:
         steps = self.purchase.steps
         changes = sum(each.kind == "change" for each in steps)
         bought = sum(each.kind == "buy" for each in steps)
+        machines = sum(line.quantity for each in steps for line in each.order)
+        others = sum(each.kind == "buy" and not each.order for each in steps)
         if not steps:
             return "Nothing has to change."
         if not bought:
@@ -96,7 +116,9 @@ class PurchaseText:
         free = f"{format_count(changes, 'free change')} and " if changes else ""
         cost = self.purchase.monthly_cost
         price = "at an unknown price" if cost is None else f"for {self._format_cost(cost)} a month"
-        return f"It takes {free}{format_count(bought, 'purchase')}, {price}."
+        counts = {"new machine": machines, "other purchase" if machines else "purchase": others}
+        purchases = " and ".join(format_count(n, noun) for noun, n in counts.items() if n)
+        return f"It takes {free}{purchases}, {price}."
 
     def list_key_figures(self) -> Iterator[tuple[str, str, str]]:
         """Yield a label, a value and a detail for each tile."""
@@ -110,9 +132,11 @@ class PurchaseText:
             )
         current = purchase.current_monthly_cost
         today = "" if current is None else f"today's nodes: {self._format_cost(current)}"
+        if purchase.monthly_cost and purchase.new_monthly_cost is not None:
+            today += f"; afterward: {self._format_cost(purchase.new_monthly_cost)}"
         if purchase.monthly_cost is None:
             yield "Added cost", "unknown", "the new hardware has no price"
-        else:
+        elif purchase.steps or self.plan.status == "pass":
             yield "Added cost", f"{self._format_cost(purchase.monthly_cost)} a month", today
 
     def list_targets(self) -> list[str]:
@@ -123,6 +147,8 @@ class PurchaseText:
         """Return today's max load, and what limits it."""
         purchase = self.purchase
         text = f"holds up to {_format_max_load(purchase.max_rps)}"
+        if purchase.max_rps == Estimate(None):
+            text = "has a max load that was not searched"
         if purchase.max_rps.value == 0:
             text = "fails at any load"
         cause = purchase.bottleneck
@@ -150,7 +176,40 @@ class PurchaseText:
         text = to_sentence(join_with_conjunction(texts))
         if step.event:
             text += f" It is needed {format_failure_condition(step.event)}."
+        if step.reason:
+            text += f" Otherwise, {render(step.reason)}."
         return self._rename(text)
+
+    def build_order_table(self) -> FormattedTable:
+        """Return a row for each kind of machine to buy."""
+        rows: list[tuple[str, ...]] = []
+        for line in (each for step in self.purchase.steps for each in step.order):
+            replaced = line.replaces and _describe_machines(line.replaces, self.plan.currency)
+            unit = line.unit_monthly_cost
+            price = "no price" if unit is None else self._format_cost(unit)
+            rows.append(
+                (line.group, str(line.quantity), _name_type(line), price, replaced or "nothing")
+            )
+        return FormattedTable(("Group", "Quantity", "Type", "Each a month", "Replaces"), rows)
+
+    def list_order_notes(self) -> Iterator[str]:
+        """Yield the totals, the date of the prices, and the alternative."""
+        purchase = self.purchase
+        lines = [each for step in purchase.steps for each in step.order]
+        if not lines:
+            return
+        if purchase.new_monthly_cost is not None:
+            costs = purchase.current_monthly_cost or 0.0, purchase.new_monthly_cost
+            yield "All nodes cost {} a month today, and {} afterward.".format(
+                *map(self._format_cost, costs)
+            )
+        if dates := list(dict.fromkeys(each.price_date for each in lines if each.price_date)):
+            yield f"The catalog's prices are as of {join_with_conjunction(dates)}."
+        if other := purchase.alternative:
+            kind = "larger" if any(each.replaces for each in other.order) else "more"
+            order = describe_order(other.order, self.plan.currency)
+            cost = self._format_cost(other.monthly_cost)
+            yield f"With {kind} nodes instead, {order} would add {cost} a month (calculated)."
 
     def _price(self, step: PurchaseStep) -> str:
         if step.kind == "change":
@@ -218,6 +277,7 @@ class PurchaseText:
         for action, what, load, cost in self.build_step_table(is_complete=verbose).rows:
             price = cost if cost in ("free", "no price") else f"{cost} a month"
             steps += [wrap(what, f"  {action:<11}"), f"{'':13}Max load {load}; {price}"]
+        order = self.build_order_table()
         failures = self.build_failure_table()
         notes = [*self.list_notes(), *self.list_assumptions()] if verbose else []
         word, sentence = self.verdict
@@ -237,6 +297,11 @@ class PurchaseText:
         return format_command_output(
             f"{self.plan.scenario.name}: plan for {self.goal}",
             format_section("PLAN", *steps),
+            format_section(
+                "ORDER", order.format(), *(wrap(x, "  ") for x in self.list_order_notes())
+            )
+            if order.rows
+            else "",
             format_section("WORST FAILURE", failures.format()) if failures.rows else "",
             format_notes(notes or list(self.list_notes())),
             format_section("TO APPLY", f"  {apply}") if apply else "",
@@ -246,10 +311,48 @@ class PurchaseText:
         )
 
     def _format_cost(self, monthly_cost: float) -> str:
-        return format_monthly_cost(monthly_cost / HOURS_PER_MONTH, self.plan.currency)
+        return _format_cost(monthly_cost, self.plan.currency)
 
     def _rename(self, text: str) -> str:
         return replace_node_names(text, self.plan.hostnames)
+
+
+def describe_stage(purchase: Purchase, currency: str | None) -> str:
+    """Return a line for a plan that has reached a stage."""
+    order = [line for step in purchase.steps for line in step.order]
+    free = sum(each.kind == "change" for each in purchase.steps)
+    parts = [format_count(free, "free change")] if free else []
+    if order:
+        cost = purchase.monthly_cost
+        price = "" if cost is None else f", for {_format_cost(cost, currency)} more a month"
+        parts.append(describe_order(order, currency) + price)
+    title = _STAGE_TITLES[purchase.stage or "calculated"]
+    return f"{title}: {' and '.join(parts) or 'nothing has to change'}."
+
+
+def describe_order(order: Sequence[OrderLine], currency: str | None) -> str:
+    """Return a phrase such as `4 x cpx42 at 69.49 EUR for app`, with what that replaces."""
+    texts = []
+    for line in order:
+        replaced = (
+            f", replacing {_describe_machines(line.replaces, currency)}" if line.replaces else ""
+        )
+        texts.append(f"{_describe_machines(line, currency)} for {line.group}{replaced}")
+    return "; ".join(texts)
+
+
+def _describe_machines(line: OrderLine, currency: str | None) -> str:
+    unit = line.unit_monthly_cost
+    price = "" if unit is None else f" at {_format_cost(unit, currency)}"
+    return f"{line.quantity} x {_name_type(line)}{price}"
+
+
+def _name_type(line: OrderLine) -> str:
+    return line.machine or format_count(line.cores, "CPU")
+
+
+def _format_cost(monthly_cost: float, currency: str | None) -> str:
+    return format_monthly_cost(monthly_cost / HOURS_PER_MONTH, currency)
 
 
 def _format_max_load(rps: Estimate | None) -> str:

@@ -11,6 +11,7 @@ from netsim.analysis.capacity.diagnosis import Diagnosis
 from netsim.analysis.recommend.change import (
     ScenarioChange,
     can_scale,
+    change_cores,
     change_node_count,
     change_replicas,
     is_pinned,
@@ -85,10 +86,8 @@ def propose_more_cores(cause: Diagnosis) -> Iterator[ScenarioChange]:
         is_stuck = is_fixed and not any(propose_machine(cause))
         is_sold = new <= max(MAX_RECOMMENDED_CORES, NEXT_SIZE_GROWTH * spec.cores)
         if (spec.machine is None or is_stuck) and is_sold:
-            step = message("change.cores", group=node.group, old=spec.cores, new=new)
             note = message("change.cannot_scale", service=cause.service) if is_fixed else None
-            path = ("nodes", node.group, "cores")
-            yield ScenarioChange.from_keys_and_value([path], new, step, note=note)
+            yield change_cores(scenario, node.group, new, note)
 
 
 def propose_machine(cause: Diagnosis) -> Iterator[ScenarioChange]:

@@ -1,7 +1,8 @@
-"""The experiments that an answer must pass: those of `netsim run`, and the events of its goals."""
+"""The experiments that an answer must pass after the loss of nodes, a zone or a spine."""
 
 from __future__ import annotations
 
+import math
 from collections.abc import Collection, Container, Iterable, Iterator
 from dataclasses import replace
 from typing import NamedTuple
@@ -12,7 +13,8 @@ from netsim.analysis.experiment.experiment import Event, Experiment, select_held
 from netsim.analysis.experiment.judging import check_deployment, judge_matrix, reject
 from netsim.analysis.experiment.observation import CaseRun, find_worst_run
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.experiment.stopping import EVENT, StoppingRule
+from netsim.analysis.experiment.stopping import CLEAR_MARGIN, EVENT, StoppingRule
+from netsim.analysis.failures.alike import MAX_UNMERGED_NODE_CASES, Outlook, find_stand_ins
 from netsim.analysis.failures.cases import (
     explain_lost_quorum,
     explain_unsupported,
@@ -179,29 +181,22 @@ def iter_crashes(
     replace those of the goal.
     """
     model = runner.models.get(peak.loaded)
-    down = (list_managers(model) * goal.size)[: goal.size]
-    if lost := explain_lost_quorum(list_managers(model), down):
-        # Running tasks may keep serving, but a swarm without a Raft majority never recovers.
-        case = Case(FailureCase(kind="node", target=LEADER_TARGET), ",".join(down))
-        yield reject(peak.during(case), lost, [("no_majority", "")])
-        return
-    if reason := explain_unsupported(model.scenario):
-        yield reject(peak, reason, status="inconclusive")
+    if rejection := _reject_any_loss(goal, peak, model):
+        yield rejection
         return
     screener = Screener(model, compute_demand(model))
-    for whole in cases or goal.list_cases(model, peak.pilot):
-        case = goal.spare_accepted(model, whole)
-        if case is not whole and (lost := explain_lost_quorum(list_managers(model), whole.nodes)):
-            yield reject(peak.during(whole), lost, [("no_majority", "")])
+    for case, certain in _screen_cases(screener, goal, peak, cases):
+        if case.subject in skip:
             continue
-        if not case.subject or case.subject in skip:
-            continue
-        if certain := _reject_certain_loss(screener, goal, peak, case):
+        if certain:
             yield certain
             continue
         # Swarm can choose other nodes for the tasks in each run.
         runs = rule.runs if case.description.services else 1
-        during = runner.decide(peak.during(case), EVENT.at_most(runs))
+        if rule.may_shrink:
+            first = runner.decide(peak.during(case))
+            runs = min(runs, int(runner.effort.experiment_s / (runner.measure_work_s(first) or 1)))
+        during = runner.decide(peak.during(case), EVENT.at_most(max(1, runs)))
         damage = find_damage(during)
         # A service that comes back elsewhere does not excuse the other effects of the crash.
         if (
@@ -212,10 +207,62 @@ def iter_crashes(
             continue
         if during.runs:
             after = peak.after(find_worst_run(during.case_runs))
-            found = runner.decide(after, rule if during.status == "pass" else None)
+            further_rule = rule if during.status == "pass" else None
+            found = _get_clear_tail(runner, during) or runner.decide(after, further_rule)
             yield replace(found, checks=[x for x in found.checks if not goal.accepts(x)])
         if during.status != "pass":
             yield during
+
+
+def iter_certain_losses(runner: Runner, goal: NPlus, peak: Experiment) -> Iterator[Evidence]:
+    """Yield the evidence on the losses that a swarm survives at no load. It needs no run."""
+    model = runner.models.get(peak.loaded)
+    if rejection := _reject_any_loss(goal, peak, model):
+        yield rejection
+        return
+    screened = _screen_cases(Screener(model, compute_demand(model)), goal, peak, ())
+    yield from (certain for _, certain in screened if certain)
+
+
+def _reject_any_loss(goal: NPlus, peak: Experiment, model: Model) -> Evidence | None:
+    down = (list_managers(model) * goal.size)[: goal.size]
+    if lost := explain_lost_quorum(list_managers(model), down):
+        # Running tasks may keep serving, but a swarm without a Raft majority never recovers.
+        case = Case(FailureCase(kind="node", target=LEADER_TARGET), ",".join(down))
+        return reject(peak.during(case), lost, [("no_majority", "")])
+    reason = explain_unsupported(model.scenario)
+    return reject(peak, reason, status="inconclusive") if reason else None
+
+
+def _screen_cases(
+    screener: Screener, goal: NPlus, peak: Experiment, cases: Iterable[Case]
+) -> Iterator[tuple[Case, Evidence | None]]:
+    """Yield the cases, each with its failure if that is certain. Of many, some stand for others."""
+    model = screener.model
+    screened: dict[Case, Evidence | None] = {}
+    for whole in cases or goal.list_cases(model, peak.pilot):
+        case = goal.spare_accepted(model, whole)
+        if case is not whole and (lost := explain_lost_quorum(list_managers(model), whole.nodes)):
+            screened[whole] = reject(peak.during(whole), lost, [("no_majority", "")])
+        elif case.subject:
+            screened[case] = _reject_certain_loss(screener, goal, peak, case)
+    uncertain = [case for case, certain in screened.items() if not certain]
+    stand_ins = {}
+    if len(uncertain) > MAX_UNMERGED_NODE_CASES:
+        expected = {case: screener.predict(case, is_exact=False) for case in uncertain}
+        outlooks = {k: Outlook(k, x.ending, x.screening.utilization) for k, x in expected.items()}
+        stand_ins = find_stand_ins(model, outlooks, math.inf)
+    return ((case, x) for case, x in screened.items() if stand_ins.get(case, case) is case)
+
+
+def _get_clear_tail(runner: Runner, during: Evidence) -> Evidence | None:
+    """Return the end of an event's costly runs, if it passes so clearly that no more are needed."""
+    tail = during.tail
+    if tail is None or during.survivors or runner.is_cheap_to_repeat(during, runs=1):
+        return None
+    margins = (each.margin or 0 for each in tail.checks if not each.implicit)
+    is_clear = tail.status == "pass" and min(margins, default=1) > CLEAR_MARGIN
+    return tail if is_clear else None
 
 
 def _reject_certain_loss(

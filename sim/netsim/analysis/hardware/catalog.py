@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from pydantic import TypeAdapter, ValidationError
 
+from netsim.analysis.recommend.change import ScenarioChange
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
 from netsim.core.prices import Price
@@ -25,17 +26,23 @@ DEFAULT_CURRENCY = "USD"
 
 
 class MachineType(NamedTuple):
-    """A machine that can be rented. `spec` is a node group with only its hardware set."""
+    """A machine that can be rented. `spec` is a node group with only its hardware set.
+
+    `change` puts a group on it with `--set`. Without one, `apply_to` replaces the group's hardware.
+    """
 
     name: str
     spec: NodeGroup
-    price: Price
+    price: Price | None
+    change: ScenarioChange | None = None
 
     def apply_to(self, scenario: Scenario, group: str) -> Scenario:
         """Return a copy of the scenario in which a node group runs on this machine type.
 
         The group keeps the NIC settings that the type does not give, such as the MTU.
         """
+        if self.change:
+            return self.change.apply_to(scenario)
         old = scenario.nodes[group]
         nic = self.spec.nic
         nic_values = {key: getattr(nic, key) for key in ("burst", *nic.model_fields_set)}
@@ -86,7 +93,7 @@ def load_machine_types(
     types = [MachineType(name, spec, spec.price) for name, spec in specs.items() if spec.price]
     if not types:
         raise EngineError('no machine type has a price: pass a --catalog whose types have "price"')
-    currencies = {each.price.currency or "none" for each in types}
+    currencies = {spec.price.currency or "none" for spec in specs.values() if spec.price}
     if len(currencies) > 1:
         raise EngineError(
             f"the catalog mixes currencies ({', '.join(sorted(currencies))}): convert its prices "

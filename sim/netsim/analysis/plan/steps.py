@@ -1,0 +1,130 @@
+"""Divides the changes of a plan into steps, each with its reason.
+
+Settings come first, and then each group's purchase together with the replicas for it, the busiest
+group first. Replicas without their nodes would overload some of today's. A forced update ends the
+plan if Swarm would leave new nodes empty.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from functools import reduce
+from typing import NamedTuple
+
+from netsim.analysis.goals.spares import explain_outcome
+from netsim.analysis.hardware.search import Candidate, HardwareSearch
+from netsim.analysis.hardware.settings import group_alike, identify_change
+from netsim.analysis.plan.order import list_order_lines, measure_added_cost
+from netsim.analysis.plan.result import PurchaseStep
+from netsim.analysis.recommend.change import ScenarioChange, join_changes
+from netsim.analysis.recommend.patch import Patcher
+from netsim.analysis.recommend.rebalancing import list_rebalancing_notes
+from netsim.analysis.recommend.search import Changes
+from netsim.core.messages import Message, message
+from netsim.results.schema.failure_matrix import FailureCase
+from netsim.scenario.schema.root import Scenario
+
+
+class Step(NamedTuple):
+    """Some changes that are made together.
+
+    Attributes:
+        changes: The changes.
+        reason: What fails without them.
+        event: The event that needs them, if the load alone does not.
+    """
+
+    changes: Changes
+    reason: Message | None
+    event: FailureCase | None = None
+
+    @property
+    def is_bought(self) -> bool:
+        """Whether it needs hardware."""
+        return any(each.cost == "hardware" for each in self.changes)
+
+    @property
+    def makes_room(self) -> bool:
+        """Whether it lifts a limit that a later step would exceed."""
+        return self.changes[0].instructions[0].code == "change.subnet"
+
+
+def divide_into_steps(search: HardwareSearch, candidate: Candidate) -> list[Step]:
+    """Return the steps of a candidate."""
+    today = search.today.system
+    purchases = candidate.size.list_purchases(today)
+    hardware = search.ladder.describe({})[None]
+    unchanged = search.estimate.evaluate(hardware).utilizations[0].tolist()
+    busy = dict(zip(search.estimate.groups, unchanged, strict=True))
+    groups = sorted(purchases, key=lambda name: -busy[name])
+    hosts = {part.name: part.shares for part in search.estimate.parts}
+    replicas: dict[str | None, Changes] = {}
+    for change in candidate.replicas:
+        service = str(change.instructions[0].params["service"])
+        group = next((name for name in reversed(groups) if name in hosts[service]), None)
+        replicas[group] = (*replicas.get(group, ()), change)
+    free = filter(None, (*group_alike(candidate.settings), replicas.get(None, ())))
+    steps = [_explain_settings(search, changes) for changes in free]
+    for name in groups:
+        has_losses = search.goal.spares.has_events
+        reason = message(
+            "purchase.too_busy", group=name, utilization=busy[name], is_down=has_losses
+        )
+        steps.append(Step((*purchases[name], *replicas.get(name, ())), reason))
+    return steps
+
+
+def _explain_settings(search: HardwareSearch, changes: Changes) -> Step:
+    key = identify_change(changes[0])
+    step = Step(changes, None, search.events.get(key))
+    if step.makes_room:
+        return step._replace(reason=message("purchase.no_addresses"))
+    failed = search.reasons.get(key)
+    if failed is None:
+        return step if step.event else step._replace(reason=message("purchase.tasks_too_busy"))
+    case = failed.experiment.case
+    check = failed.worst_check
+    cause = explain_outcome(failed)
+    reason = message("purchase.fails_without", cause=cause, threshold=check.text if check else None)
+    return Step(changes, reason, case.description if case else None)
+
+
+def describe_steps(
+    today: Scenario, steps: Sequence[Step], patcher: Patcher | None
+) -> Iterator[PurchaseStep]:
+    """Yield the steps of a result, without their max loads."""
+    done: Changes = ()
+    before = today
+    for step in steps:
+        done += step.changes
+        joined = join_changes(step.changes)
+        after = reduce(_apply, step.changes, before)
+        manual = patcher.edit(done).manual if patcher else done
+        order = list_order_lines(before, after)
+        yield PurchaseStep(
+            kind="buy" if step.is_bought else "change",
+            set=dict(joined.cli_overrides),
+            monthly_cost=measure_added_cost(before, after),
+            changes=joined.instructions,
+            machine=next((each.machine for each in order if not each.replaces), None),
+            notes=joined.list_notes(),
+            event=step.event,
+            is_in_patch=not any(each in manual for each in step.changes),
+            order=order,
+            reason=step.reason,
+        )
+        before = after
+    for note in list_rebalancing_notes(today, before):
+        if services := note.params["movable"]:
+            yield PurchaseStep(
+                kind="change",
+                set={},
+                monthly_cost=0.0,
+                changes=(message("purchase.force", services=services),),
+                notes=(note,),
+                reason=message("purchase.stays_empty"),
+            )
+
+
+def _apply(scenario: Scenario, change: ScenarioChange) -> Scenario:
+    return change.apply_to(scenario)
