@@ -149,14 +149,20 @@ class Estimate:
         index = self.groups.index(group)
         figures = self.evaluate(hardware[None])
         count, cores, cpus, memory, _ = hardware[index]
-        if figures.utilizations[0, index] > self._limits[index]:
-            parts = sorted(self.parts, key=lambda part: -part.cpus)
+        utilization = float(figures.utilizations[0, index])
+        own = sorted((x for x in self.parts if set(x.shares) == {group}), key=lambda x: -x.cpus)
+        if sum(part.cpus for part in own) > count * cpus and utilization > self._limits[index]:
             return message(
                 "analysis.too_few_cpus",
-                services=[x.name for x in parts if x.name and x.cpus and group in x.shares],
-                needed=float(figures.utilizations[0, index] * count * cpus),
-                available=float(count * cpus * min(1, self._limits[index])),
+                services=[part.name for part in own if part.name and part.cpus],
+                needed=sum(part.cpus for part in own),
+                available=float(count * cpus),
                 is_burstable=bool(cpus < cores * (self._model.scenario.nodes[group].smt or 1)),
+            )
+        if utilization > self._limits[index]:
+            is_down = self._spares.has_events
+            return message(
+                "purchase.too_busy", group=group, utilization=utilization, is_down=is_down
             )
         needed_bytes = float(figures.memory_bytes[0, index]) / self._memory_factor
         if needed_bytes * self._memory_factor > memory:
