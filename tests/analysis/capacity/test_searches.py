@@ -17,8 +17,6 @@ from netsim.analysis.capacity.result import MaxLoad
 from netsim.analysis.capacity.search import LoadSearch
 from netsim.analysis.experiment.stopping import LOAD, StoppingRule
 from netsim.analysis.fix.fixer import Fixer
-from netsim.analysis.goals.spares import NPlus
-from netsim.analysis.plan.planner import CapacityPlanner
 from netsim.analysis.recommend.patch import Patcher
 from netsim.results.metrics.backlog import measure_backlog_growth
 from netsim.results.metrics.periods import Period
@@ -75,15 +73,6 @@ def test_no_load_is_safe_if_an_idle_task_fails_its_health_check(
 ) -> None:
     found = find_max_load(FakeRunner(lambda each: each.load_factor / 5, metric=metric))
     assert (found.factor.low > 0) == has_safe_load
-
-
-@pytest.mark.sample(every=3)
-@pytest.mark.parametrize("needed", [1, 3, 11])
-def test_fewest_nodes_that_pass_are_found(needed: int) -> None:
-    runner = FakeRunner(lambda each: (needed - 0.5) / each.system.nodes["worker"].count)
-    planner = CapacityPlanner(runner, NPlus(), netsim.SearchOptions())
-    assert planner.find_min_nodes(BASE, "worker").value == needed
-    assert {each.event for each in runner.asked} == {"planned"}
 
 
 def test_fix_is_verified_with_a_seed_that_its_search_has_not_seen(tmp_path: Path) -> None:

@@ -6,19 +6,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from netsim.analysis.plan.cheapest import (
-    CheapestMachineSearch,
-    compute_cpu_demand,
-    compute_cpu_limited_load_factor,
-)
 
 import netsim
-from netsim.analysis.goals.spares import NPlus
 from netsim.analysis.hardware.catalog import MachineType, load_machine_types
 from netsim.analysis.loading import loads
-from netsim.analysis.plan.result import PlanCandidate, PlanPoint
 from netsim.core.errors import EngineError
-from netsim.network.build import build_model
 from netsim.report.html.plan_page import build_cost_vs_max_load_chart
 from netsim.report.text.plan import render_plan_text
 from netsim.scenario.instance_types import load_machine_catalog
@@ -139,90 +131,6 @@ def test_machine_type_replaces_the_hardware_but_keeps_the_mtu() -> None:
 
     assert (group.count, group.nic.mtu, group.nic.rate) == (3, 1400, 3 * 10**9)
     assert all(getattr(group, key) == getattr(machine.spec, key) for key in (*hardware, "price"))
-
-
-def test_requests_that_may_fail_need_no_cpus() -> None:
-    scenario = loads(GLOBAL_SERVICE + "thresholds: [users.errors < 20%]")
-
-    assert compute_cpu_demand(scenario) == pytest.approx({"web": 0.8 * 2.5})
-
-
-def search_machines(
-    needed: dict[str, int], n_plus: int = 0, margin: float = 0, group: str = "app"
-) -> list[PlanCandidate]:
-    """Find nodes for six tasks that need 3 CPUs in all, and may each use 1 GB.
-
-    A simulation passes with the `needed` count of a type.
-    """
-    role = "worker" if group == "app" else "manager"
-    scenario = loads(f"""netsim: 1
-nodes: {{control: {{role: manager}}, app: {{count: 2}}}}
-services:
-  web:
-    replicas: 6
-    placement: {{constraints: [node.role == {role}]}}
-    resources: {{limits: {{memory: 1G}}}}
-""")
-    types = [
-        make_machine("big", cores=8, price="35/month"),
-        make_machine("small", cores=2, price="10/month", memory="3G" if group == "app" else "8G"),
-    ]
-
-    def simulate(machine: MachineType, count: int) -> PlanPoint:
-        return PlanPoint(at=count, status="pass" if count >= needed[machine.name] else "fail")
-
-    goal = NPlus(n_plus)
-    return CheapestMachineSearch(scenario, group, goal, {"web": 3}, simulate, None, margin).run(
-        types
-    )
-
-
-@pytest.mark.parametrize(
-    ("small", "big", "options", "expected"),
-    [
-        (2, 1, {}, ["1 small fail", "2 small pass", "1 big skipped"]),
-        (4, 1, {}, ["3 small fail", "1 big pass", "4 small pass"]),
-        # There is at most a node for each task, and two more for each crash.
-        (7, 7, {}, ["6 small fail", "6 big fail"]),
-        (8, 9, {"n_plus": 1}, ["2 big fail", "7 small fail", "8 small pass"]),
-        # Three tasks on a node leave no memory for the margin.
-        (2, 1, {"margin": 0.2}, ["2 small fail", "3 small pass", "1 big skipped"]),
-        # Two managers are no better than one.
-        (2, 1, {"group": "control"}, ["1 small fail", "3 small pass", "1 big skipped"]),
-    ],
-)
-def test_candidates_show_why_nothing_cheaper_passes(
-    small: int, big: int, options: dict[str, Any], expected: list[str]
-) -> None:
-    candidates = search_machines({"small": small, "big": big}, **options)
-
-    assert [f"{each.count} {each.machine} {each.status}" for each in candidates] == expected
-
-
-def test_headroom_is_bounded_by_the_cpus_and_by_a_failed_simulation() -> None:
-    """The demand includes the margin, so four small nodes have 8 CPUs for 3 / 1.2."""
-    candidates = search_machines({"small": 4, "big": 2}, margin=0.2)
-
-    assert [each.monthly_cost for each in candidates] == pytest.approx([30, 35, 40])
-    assert [each.max_headroom for each in candidates] == pytest.approx([0.2, 0.2, 8 / 2.5 - 1])
-
-
-@pytest.mark.parametrize(
-    ("goal", "factor"),
-    [(NPlus(), 3), (NPlus(1), 0), (NPlus(1, ["db"]), 2), (NPlus(2, ["db"]), 1)],
-)
-def test_cpu_bound_ignores_the_crash_of_an_accepted_service(goal: NPlus, factor: float) -> None:
-    """The database has the largest node. web needs 2 CPUs, of which each app node has 2."""
-    scenario = loads("""netsim: 1
-nodes: {app: {role: manager, count: 3, cores: 2}, data: {cores: 16}}
-services:
-  web: {mode: global, placement: {constraints: [node.role == manager]}}
-  db: {placement: {constraints: [node.role == worker]}}
-""")
-
-    bound, _ = compute_cpu_limited_load_factor(build_model(scenario), {"web": 2, "db": 4}, goal)
-
-    assert bound == pytest.approx(factor)
 
 
 @pytest.mark.full
@@ -355,36 +263,3 @@ def test_cheapest_machines_have_room_for_the_memory_limits(tmp_path: Path) -> No
     assert tiny.reason is not None
     assert tiny.reason.code == "analysis.too_little_memory"
     assert plan.machine == "small"
-
-
-def test_idle_nodes_add_no_cpus_to_the_bound() -> None:
-    """One task can use the 2 CPUs of its node, although it could run on any of three."""
-    scenario = loads(
-        "netsim: 1\nnodes: {a: {role: manager, count: 3, cores: 2}}\nservices: {web: {}}"
-    )
-
-    bound, _ = compute_cpu_limited_load_factor(build_model(scenario), {"web": 0.5}, NPlus(1))
-
-    assert bound == 4
-
-
-def test_type_needs_enough_nodes_for_the_reservations() -> None:
-    """Five tasks reserve 2 GB each, so a node with 5 GB has room for two."""
-    scenario = loads("""netsim: 1
-nodes: {control: {role: manager}, app: {count: 2}}
-services:
-  web:
-    replicas: 5
-    placement: {constraints: [node.role == worker]}
-    resources: {reservations: {memory: 2G}}
-""")
-    search = CheapestMachineSearch(
-        scenario, "app", NPlus(), {"web": 0}, lambda _, count: PlanPoint(at=count, status="pass")
-    )
-
-    candidates = search.run([make_machine("small", cores=2, memory="5G", price="10/month")])
-
-    assert [(x.count, x.status, x.max_headroom) for x in candidates] == [
-        (2, "fail", None),
-        (3, "pass", None),
-    ]

@@ -9,11 +9,12 @@ import math
 from datetime import date
 from pathlib import Path
 from typing import Any
-from unittest.mock import Mock, patch
+from unittest.mock import patch
 
 import pytest
 
 import netsim
+from netsim.analysis.plan.nodes import GroupSizer
 from netsim.analysis.plan.planner import CapacityPlanner
 from netsim.analysis.plan.result import PlanPoint, PlanSummary
 from netsim.api.plan import _convert_to_monthly
@@ -262,14 +263,12 @@ def test_interrupted_search_keeps_the_highest_load_that_several_runs_passed(
 
 
 def test_fewest_nodes_are_sized_for_the_load_of_the_last_month(ideal_shop: Path) -> None:
-    summary = PlanSummary(unit="nodes", current=2, value=3)
-
-    with patch.object(CapacityPlanner, "find_min_nodes", return_value=summary) as search:
+    with patch.object(GroupSizer, "find_min_nodes", autospec=True) as search:
         for months in (None, 2):
             netsim.plan(ideal_shop, min_nodes="app", growth=(0.1, "month"), months=months)
 
-    rates = [call.args[0].loaded.load["users"].rate.peak_per_s for call in search.call_args_list]
-    assert rates == pytest.approx([100 * 1.1**12, 121], rel=1e-3)
+    loads = [call.args[0].base.loaded.load["users"] for call in search.call_args_list]
+    assert [x.rate.peak_per_s for x in loads] == pytest.approx([100 * 1.1**12, 121], rel=1e-3)
 
 
 def test_growth_needs_a_load_that_can_grow(ideal_shop: Path) -> None:
@@ -279,19 +278,31 @@ def test_growth_needs_a_load_that_can_grow(ideal_shop: Path) -> None:
         netsim.plan(ideal_shop, growth=(0.1, "month"), overrides=overrides)
 
 
-def test_cheapest_is_inconclusive_if_a_type_is_undecided(ideal_shop: Path) -> None:
-    def evaluate(planner: CapacityPlanner, base: object, _: str, count: int) -> list[Mock]:
-        planner.evaluated_points.append(PlanPoint(at=count, status="inconclusive"))
-        return [Mock(experiment=base)]
+def test_plan_that_runs_out_of_time_keeps_its_calculated_steps(ideal_shop: Path) -> None:
+    stages = []
+    search = netsim.SearchOptions(max_time_s=1e-6, on_stage=lambda x, _: stages.append(x.stage))
 
-    with (
-        patch.object(CapacityPlanner, "evaluate_node_count", evaluate),
-        patch("netsim.analysis.plan.search.size_services", return_value=None),
-    ):
-        plan = plan_for_one_type(ideal_shop)
+    plan = netsim.plan(ideal_shop, overrides=netsim.Overrides(load=7), search=search)
 
-    assert (plan.status, plan.machine) == ("inconclusive", None)
-    assert "analysis.undecided_machines" in list_notes(plan)
+    (line,) = (each for step in plan.purchase.steps for each in step.order)
+    assert (plan.status, stages, plan.purchase.verified_rps) == (
+        "inconclusive",
+        ["calculated"],
+        None,
+    )
+    assert (line.group, line.unit_monthly_cost) == ("app", pytest.approx(0.25 * 730))
+    assert f"count: {2 + line.quantity}" in plan.purchase.patch
+
+
+@pytest.mark.slow
+def test_commands_with_equal_restrictions_give_equal_hardware(ideal_shop: Path) -> None:
+    overrides = netsim.Overrides(load=7)
+
+    purchase = netsim.plan(ideal_shop, overrides=overrides).purchase
+    fewest = netsim.plan(ideal_shop, min_nodes="app", overrides=overrides).summary.value
+
+    assert [step.set for step in purchase.steps] == [{"nodes.app.count": "5"}]
+    assert fewest == 5
 
 
 def test_price_of_the_max_load_has_the_further_traffic_of_its_workload(ideal_shop: Path) -> None:

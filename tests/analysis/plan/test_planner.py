@@ -10,12 +10,9 @@ from typing import Any
 from unittest.mock import Mock, patch
 
 import pytest
-from netsim.analysis.plan.deficits import CapacityDeficit, InconclusiveMonth
-from netsim.analysis.plan.node_search import NodeSearch
 
 from netsim.analysis.experiment.evidence import Evidence
-from netsim.analysis.experiment.experiment import Draw, Event, Experiment
-from netsim.analysis.experiment.judging import reject
+from netsim.analysis.experiment.experiment import Event, Experiment
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.goals.spares import NPlus
 from netsim.analysis.loading import loads
@@ -25,9 +22,7 @@ from netsim.analysis.plan.planner import CapacityPlanner, SearchOptions
 from netsim.analysis.plan.result import Growth, PlanSummary, add_months
 from netsim.analysis.recommend.change import change_node_count
 from netsim.analysis.recommend.violations import Violations
-from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate
-from netsim.network.build import build_model
 from tests.analysis.experiment.fake_runner import BASE, TEXT, FakeRunner, make_evidence
 from tests.helpers import split_command
 
@@ -87,80 +82,7 @@ def test_max_load_is_lowered_until_updates_fail_no_request(
         assert (planner.status, planner.limiting_point.at) == ("found", summary.high)
 
 
-def find_min_nodes(
-    monkeypatch: pytest.MonkeyPatch, passes: Callable[[int], bool], n_plus: int = 0
-) -> tuple[CapacityPlanner, PlanSummary]:
-    def verify(_: object, variant: Experiment, *__: object) -> list[Evidence]:
-        return [
-            make_evidence(variant, 3, 0.5 if passes(variant.system.nodes["worker"].count) else 2)
-        ]
-
-    monkeypatch.setattr(planner_module, "verify", verify)
-    planner = make_planner(lambda _: 0, n_plus=n_plus)
-    return planner, planner.find_min_nodes(BASE, "worker")
-
-
-def test_min_nodes_warns_if_twice_as_many_fail(monkeypatch: pytest.MonkeyPatch) -> None:
-    planner, summary = find_min_nodes(monkeypatch, lambda count: 3 <= count <= 5)
-
-    assert summary == PlanSummary(unit="nodes", current=4, value=3, low=3, high=3)
-    assert (planner.limiting_point.at, planner.non_monotonic_pairs) == (2, [(3, 6)])
-    assert list_notes(planner) == ["analysis.not_monotone"]
-
-
-def test_min_nodes_is_steered_by_single_runs_but_verified_by_all(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    """A single run passes from 12 nodes on, and the full number of runs only from 15."""
-    asked = []
-
-    def verify(_: object, variant: Experiment, rule: StoppingRule, *__: object) -> list[Evidence]:
-        count = variant.system.nodes["worker"].count
-        asked.append((count, rule.runs))
-        return [make_evidence(variant, 3, 0.5 if count >= (12 if rule.runs == 1 else 15) else 2)]
-
-    monkeypatch.setattr(planner_module, "verify", verify)
-    planner = make_planner(lambda _: 0)
-    base = BASE.with_changes([change_node_count(BASE.system, "worker", 40)])
-
-    summary = planner.find_min_nodes(base, "worker")
-
-    assert (summary.value, summary.low, summary.high) == (15, 15, 15)
-    assert (15, planner.rule.runs) in asked
-    assert [runs for count, runs in asked if count == 40] == [1]
-    # Once a count has failed in full, no smaller one is simulated.
-    failed = [count for count, runs in asked if runs > 1 and count < 15]
-    assert failed == sorted(failed)
-
-
-@pytest.mark.parametrize(
-    ("typical", "sample", "runs"),
-    [(0.95, 0.95, 4), (1.05, 1.05, 40), (1.05, 2, 4), (0.95, 0.5, 40)],
-)
-def test_costly_count_gets_more_runs_only_if_they_can_change_its_verdict(typical, sample, runs):
-    """The worst sample never gets more than four, so the count cannot pass while it is in doubt."""
-    asked = []
-
-    def simulate(_: float, rule: StoppingRule) -> list[Evidence]:
-        asked.append(rule.runs)
-        worst = BASE.with_draw(Draw(1, 0.1, message("draw.busy_node", utilization=1)))
-        return [make_evidence(x, 4, value, 0.1) for x, value in ((BASE, typical), (worst, sample))]
-
-    runner = Mock(is_cheap_to_repeat=lambda _: False)
-    NodeSearch(runner, simulate, StoppingRule(4, 40), current=5).evaluate(9)
-
-    assert max(asked) == runs
-
-
 # Four times the nodes do not help. With spares, they grow by one for the task, and two per crash.
-@pytest.mark.parametrize(("n_plus", "most"), [(0, 4 * 4), (3, 4 + 1 + 6)])
-def test_impossible_node_count_is_explained_by_the_largest_swarm(
-    n_plus: int, most: int, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    planner, summary = find_min_nodes(monkeypatch, lambda _: False, n_plus)
-
-    assert summary == PlanSummary(unit="nodes", current=4)
-    assert (planner.status, planner.limiting_point.at) == ("impossible", most)
 
 
 def run_forecast(formula: Formula, months: int | None, base: Experiment = BASE) -> Forecaster:
@@ -238,38 +160,6 @@ def test_max_load_after_a_crash_is_at_most_that_before_it() -> None:
     assert _cap(Estimate(2.5, 1.8, None), Estimate(2.2, 2, 2.4)) == Estimate(2.2, 1.8, 2.4)
 
 
-@pytest.mark.parametrize(
-    ("value", "is_enough", "passes"), [(0.7, True, True), (0.9, True, False), (1.1, False, False)]
-)
-def test_undecided_run_needs_no_purchase_unless_it_is_the_last_month(
-    value: float, *, is_enough: bool, passes: bool
-) -> None:
-    evidence = [make_evidence(BASE, 3, value, half_width=0.2)]
-
-    assert CapacityDeficit(evidence).is_met is is_enough
-    assert InconclusiveMonth.read(evidence).is_met is passes
-
-
-@pytest.mark.parametrize(
-    ("settings", "replicas"),
-    [("replicas: 6", "8"), ("replicas: 3", None), ("replicas: 6, storage: local", None)],
-)
-def test_service_on_all_nodes_of_a_group_grows_with_it(
-    settings: str, replicas: str | None, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Six tasks on four nodes become 7.5 on five."""
-    placement = "placement: {constraints: [node.role == worker]}"
-    scenario = loads(TEXT.replace("{ports:", f"{{{settings}, {placement}, ports:"))
-    evidence = make_evidence(Experiment(scenario), 3, 2)
-    metrics = replace(evidence.metrics, model=build_model(scenario))
-    more_nodes = change_node_count(scenario, "worker", 5)
-    monkeypatch.setattr(Violations, "propose_changes", lambda _: [more_nodes])
-
-    (change,) = CapacityDeficit([replace(evidence, metrics=metrics)]).propose_changes()
-
-    assert change.cli_overrides.get("services.web.replicas") == replicas
-
-
 def test_months_keep_their_day_and_are_never_negative() -> None:
     assert add_months(date(2030, 11, 15), 14) == date(2032, 1, 15)
     assert [Growth(per_month=0.1).count_months(x) for x in (None, 0.5, 1.21)] == [None, 0, 2]
@@ -289,26 +179,6 @@ def test_max_load_with_a_spare_node_is_that_after_a_crash(monkeypatch: pytest.Mo
 
     assert summary.low <= 44 <= summary.high <= 1.2 * summary.low
     assert forecast.factor.low <= 2.2 <= forecast.factor.high
-
-
-def test_undecided_threshold_is_named_before_a_later_hard_limit(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    def verify(_: object, variant: Experiment, *__: object) -> list[Evidence]:
-        count = variant.system.nodes["worker"].count
-        if count < 3:
-            return [reject(variant, message("analysis.two_managers"))]
-        return [make_evidence(variant, 3, 0.9 if count == 3 else 0.5, half_width=0.2)]
-
-    monkeypatch.setattr(planner_module, "verify", verify)
-    seen = []
-    planner = make_planner(lambda _: 0, on_point=seen.append)
-
-    summary = planner.find_min_nodes(BASE, "worker")
-
-    assert (summary.low, summary.value, planner.limiting_point.at) == (3, 4, 3)
-    assert "analysis.next_limit" in list_notes(planner)
-    assert {point.at for point in seen} >= {2, 3, 4}
 
 
 def test_each_step_of_a_forecast_builds_on_the_one_before() -> None:
@@ -336,11 +206,3 @@ def test_each_step_of_a_forecast_builds_on_the_one_before() -> None:
     assert [step.monthly_cost for step in steps] == pytest.approx([10 + 8 * 3, 10 + 16 * 3])
     assert "nodes.worker.count=16" in split_command(steps[1].command)
     assert planner.status == "found"
-
-
-def test_undecided_month_improves_only_with_clearly_more_margin() -> None:
-    before, close, better = (
-        InconclusiveMonth.read([make_evidence(BASE, 3, value, 0.5)]) for value in (0.95, 0.94, 0.6)
-    )
-
-    assert [each.improves_on(before) for each in (close, better)] == [False, True]

@@ -12,11 +12,6 @@ import pytest
 from bs4 import BeautifulSoup
 
 import netsim
-from netsim.analysis.experiment.experiment import Experiment
-from netsim.analysis.loading import loads
-from netsim.analysis.plan.purchase_variants import iter_cheaper_plans, iter_topped_up_plans
-from netsim.analysis.recommend.change import change_node_count
-from netsim.analysis.recommend.rebalancing import list_rebalancing_notes
 from netsim.analysis.recommend.search import ChangeSearch
 from netsim.report.html.plan_page import render_plan
 from netsim.report.text.plan import describe_verdict
@@ -89,35 +84,6 @@ def test_plan_passes_a_long_run_and_needs_each_of_its_steps() -> None:
     assert steps[-1].max_rps.value >= 200
     assert run_with(steps, 4) == "pass"
     assert [run_with([step], 4) for step in steps] == ["fail", "fail"]
-
-
-def test_purchase_is_also_tried_with_fewer_nodes_and_with_larger_ones() -> None:
-    text = SHOP.replace(
-        "count: 3, cores: 2, price: 50 USD/month", "count: 30, machine: aws/m5.large"
-    )
-    today = Experiment(loads(text))
-    bought = change_node_count(today.system, "app", 54)
-
-    (fewer,), (larger,) = iter_cheaper_plans(today.system, (bought,))
-
-    assert fewer.cli_overrides == {"nodes.app.count": "51"}
-    assert larger.cli_overrides == {"nodes.app.machine": "aws/m5.xlarge", "nodes.app.count": "25"}
-    assert larger.split() == (larger,)
-    after = today.with_changes([larger]).system
-    assert (after.nodes["app"].count, after.nodes["app"].cores) == (25, 4)
-    assert list(list_rebalancing_notes(today.system, after)) == []
-
-
-def test_lucky_plan_is_topped_up_with_workers_but_not_with_managers() -> None:
-    system = loads(SHOP)
-    changes = change_node_count(system, "app", 15), change_node_count(system, "manager", 5)
-
-    plans = iter_topped_up_plans(system, changes)
-
-    assert [(app.cli_overrides["nodes.app.count"], manager) for app, manager in plans] == [
-        ("16", changes[1]),
-        ("18", changes[1]),
-    ]
 
 
 def test_saved_patch_gives_the_swarm_that_was_verified(tmp_path: Path) -> None:
