@@ -20,7 +20,6 @@ from netsim.analysis.plan import planner as planner_module
 from netsim.analysis.plan.forecast import Forecaster, _cap
 from netsim.analysis.plan.planner import CapacityPlanner, SearchOptions
 from netsim.analysis.plan.result import Growth, PlanSummary, add_months
-from netsim.analysis.recommend.change import change_node_count
 from netsim.analysis.recommend.violations import Violations
 from netsim.core.stats.intervals import Estimate
 from tests.analysis.experiment.fake_runner import BASE, TEXT, FakeRunner, make_evidence
@@ -179,30 +178,3 @@ def test_max_load_with_a_spare_node_is_that_after_a_crash(monkeypatch: pytest.Mo
 
     assert summary.low <= 44 <= summary.high <= 1.2 * summary.low
     assert forecast.factor.low <= 2.2 <= forecast.factor.high
-
-
-def test_each_step_of_a_forecast_builds_on_the_one_before() -> None:
-    """Each node serves half of today's load: 4 last 7.3 months, 8 last 14.5, and 16 last 21.8."""
-
-    def double_workers(violations: Violations) -> list[object]:
-        system = violations.evidence[0].experiment.system
-        return [change_node_count(system, "worker", 2 * system.nodes["worker"].count)]
-
-    text = TEXT.replace("manager}", "manager, price: 10/month}").replace("4}", "4, price: 3/month}")
-    planner = make_planner(lambda x: 2 * x.load_factor / x.system.nodes["worker"].count)
-    forecaster = Forecaster(planner, Growth(per_month=0.1), date(2030, 1, 15))
-
-    with (
-        patch.object(Violations, "propose_changes", double_workers),
-        patch.object(Forecaster, "_assess_node_crashes", return_value=(None, ())),
-    ):
-        forecaster.run(Experiment(loads(text)), 18)
-
-    steps = forecaster.forecast.steps
-    assert [(x.month, x.due, x.last_month, len(x.changes), x.set) for x in steps] == [
-        (7, date(2030, 8, 15), 14, 1, {"nodes.worker.count": "8"}),
-        (14, date(2031, 3, 15), 18, 1, {"nodes.worker.count": "16"}),
-    ]
-    assert [step.monthly_cost for step in steps] == pytest.approx([10 + 8 * 3, 10 + 16 * 3])
-    assert "nodes.worker.count=16" in split_command(steps[1].command)
-    assert planner.status == "found"

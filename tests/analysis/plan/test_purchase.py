@@ -77,8 +77,8 @@ def test_plan_passes_a_long_run_and_needs_each_of_its_steps() -> None:
     found = plan(4)
     steps = found.purchase.steps
 
-    assert (found.status, [step.kind for step in steps]) == ("pass", ["change", "buy"])
-    added = int(steps[1].set["nodes.app.count"]) - 3
+    assert (found.status, [step.kind for step in steps]) == ("pass", ["buy", "change"])
+    added = int(steps[0].set["nodes.app.count"]) - 3
     assert added in (2, 3)
     assert [step.monthly_cost for step in steps] == pytest.approx([0, 50 * added])
     assert steps[-1].max_rps.value >= 200

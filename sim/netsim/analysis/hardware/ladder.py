@@ -25,8 +25,10 @@ MIN_GAIN, MIN_ABSOLUTE_GAIN = 0.02, 1e-4
 MAX_EXPECTED_UTILIZATION = 0.85
 #: On ample hardware, no node is busier, and the delay takes at most this share of the room.
 AMPLE_UTILIZATION = 0.4
-#: No size is tried that costs more than this multiple of the ample one.
-MAX_COST_OVER_AMPLE = 4
+#: The ample size costs at most this multiple of the least that fits, and the largest of the ample.
+MAX_COST_STEP = 4
+#: Without prices, other machines must save this factor of CPUs to be worth replacing today's.
+UNPRICED_REPLACEMENT = 1.2
 #: This many sizes are calculated at once, which bounds the memory.
 CHUNK_SIZE = 2048
 
@@ -63,11 +65,22 @@ class Ladder:
             _list_costs(scenario, x, [Equipment(y.count)])[0] for x, y in scenario.nodes.items()
         )
         is_no_less = np.array([each.cost_per_h >= today * (1 - 1e-9) for each in self.sizes])
-        self.ample = max(
-            self.expected, self._find(has_room & is_no_less, AMPLE_UTILIZATION, AMPLE_UTILIZATION)
-        )
-        max_cost = MAX_COST_OVER_AMPLE * self.sizes[self.ample].cost_per_h
-        self.sizes = [each for each in self.sizes if each.cost_per_h <= max_cost]
+        ample = self._find(has_room & is_no_less, AMPLE_UTILIZATION, AMPLE_UTILIZATION)
+        # A limit that no hardware can meet would otherwise ask for the largest size.
+        least = max(today, self.sizes[int(has_room.argmax())].cost_per_h)
+        reach = self._count_up_to(MAX_COST_STEP * least) - 1
+        self.expected = min(self.expected, reach)
+        self.ample = min(max(self.expected, ample), reach)
+        del self.sizes[self._count_up_to(MAX_COST_STEP * self.sizes[self.ample].cost_per_h) :]
+
+    def build(self, equipment: Mapping[str, Equipment]) -> Size:
+        """Return the size with one of the offers to each group, even if it is not worth trying."""
+        rows = zip(self._estimate.groups, self._offers, strict=True)
+        choice = np.array([list(each).index(equipment.get(x, each[0])) for x, each in rows])
+        return self._build_size(choice, self._evaluate(choice[None]), 0)
+
+    def _count_up_to(self, cost_per_h: float) -> int:
+        return sum(each.cost_per_h <= cost_per_h for each in self.sizes)
 
     def describe(self, equipment: Mapping[str, Equipment]) -> Float64Array:
         """Return the hardware of a swarm in which some groups have other nodes."""
@@ -142,7 +155,11 @@ def _list_costs(scenario: Scenario, group: str, offers: Sequence[Equipment]) -> 
     known = [x.price.per_h / x.cores for x in scenario.nodes.values() if x.price and x.price.per_h]
     core_per_h = statistics.median(known or [1.0])
     specs = [each.get_spec(scenario.nodes[group]) for each in offers]
-    prices = [x.price.per_h if x.price and x.price.per_h else x.cores * core_per_h for x in specs]
+    factors = [UNPRICED_REPLACEMENT if each.machine else 1 for each in offers]
+    prices = [
+        spec.price.per_h if spec.price and spec.price.per_h else factor * spec.cores * core_per_h
+        for spec, factor in zip(specs, factors, strict=True)
+    ]
     return np.array(prices) * [each.nodes for each in offers]
 
 

@@ -47,7 +47,7 @@ def offer_growth(scenario: Scenario) -> list[Offers]:
     """Offer each group more nodes, and larger ones of its family.
 
     Returns:
-        The offers with a price, those with more nodes that have none, and then all.
+        The offers with a price, those to groups that have none today, and then all.
     """
     everything = {name: list(_iter_growth(scenario, name)) for name in scenario.nodes}
     tiers: list[Offers] = []
@@ -65,7 +65,7 @@ def _rank_price(scenario: Scenario, group: str, offer: Equipment) -> int:
     today = scenario.nodes[group]
     if offer.get_spec(today).price or offer == Equipment(today.count):
         return 0
-    return 2 if offer.machine else 1
+    return 2 if today.price else 1
 
 
 def _iter_growth(scenario: Scenario, group: str) -> Iterator[Equipment]:

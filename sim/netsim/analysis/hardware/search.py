@@ -34,7 +34,7 @@ from netsim.analysis.hardware.settings import (
     lift_limits,
     veto_setting,
 )
-from netsim.analysis.hardware.size import Size
+from netsim.analysis.hardware.size import Equipment, Size
 from netsim.analysis.recommend.change import (
     ScenarioChange,
     adapt_to_autoscalers,
@@ -153,6 +153,10 @@ class HardwareSearch:
             self._build_ladder()
         self._confirm(self._tune(position))
         return self.is_verified
+
+    def probe(self, equipment: Mapping[str, Equipment]) -> None:
+        """Tell `on_check` how a size fares that the calculation has passed over."""
+        self._check(self._build(self.ladder.build(equipment)), Confidence.STEER)
 
     def _get_found(self) -> Attainment:
         assert self.found is not None

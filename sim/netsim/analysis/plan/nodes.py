@@ -33,6 +33,9 @@ from netsim.core.prices import HOURS_PER_MONTH
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import ThresholdSyntaxError, parse_scenario_threshold
 
+#: This many cheaper types get a run that shows why they fail. The others are only calculated.
+MAX_PROBED_TYPES = 3
+
 
 @dataclass
 class GroupSizer:
@@ -58,6 +61,7 @@ class GroupSizer:
         """Start without an answer."""
         self.summary = PlanSummary(unit="nodes", current=self.base.system.nodes[self.group].count)
         self._tried: dict[tuple[str, int], PlanCandidate] = {}
+        self._probes_left = MAX_PROBED_TYPES
 
     def find_min_nodes(self) -> None:
         """Find the fewest of today's machines that pass."""
@@ -175,8 +179,12 @@ class GroupSizer:
         cheaper = [x for x in rows.values() if _rank(_describe(x, unknown)) < _rank(best)]
         if cheaper:
             most = cheaper[-1]
-            tried = self._tried.get((machine.name, most.nodes))
-            yield tried or self._calculate(search, most, margin, message("analysis.slower"))
+            key = machine.name, most.nodes
+            row = self._calculate(search, most, margin, message("analysis.slower"))
+            if row.status == "skipped" and key not in self._tried and self._probes_left:
+                self._probes_left -= 1
+                search.probe({self.group: most})
+            yield self._tried.get(key, row)
         elif machine.name != best.machine:
             hardware = np.array([search.ladder.describe({self.group: x}) for x in rows.values()])
             fitting = np.flatnonzero(search.estimate.evaluate(hardware).shortages == 0)
