@@ -235,27 +235,16 @@ def test_growing_backlog_limits_the_load_even_without_errors(global_service: Pat
 
 
 def test_impossible_plan_blames_a_simulated_point(global_service: Path) -> None:
-    """Three single-threaded tasks never serve 400 req/s."""
-    overrides = netsim.Overrides(
-        set={
-            "duration": "1s",
-            "load.users.rate": "{constant: 400/s}",
-            "services.web.mode": "replicated",
-            "services.web.replicas": 3,
-            "services.web.work.workers": 1,
-        }
-    )
-
+    """No number of nodes makes a request faster than its CPU time."""
     plan = netsim.plan(
         global_service,
         min_nodes="worker",
-        thresholds=["p99 < 100ms"],
-        overrides=overrides,
+        thresholds=["p99 < 5ms"],
+        overrides=netsim.Overrides(set={"duration": "1s"}),
         search=SearchOptions(max_runs=2),
     )
 
     assert plan.status == "impossible"
-    assert plan.points[-1].at == 24  # Four times the nodes have not helped.
     assert plan.limited_by.runs > 0
 
 

@@ -7,13 +7,14 @@ why the one below the answer fails.
 
 from __future__ import annotations
 
+import math
 import statistics
 from collections.abc import Callable, Mapping, Sequence
 
 import numpy as np
 import numpy.typing as npt
 
-from netsim.analysis.hardware.estimate import CPUS, NODES, Estimate, Figures
+from netsim.analysis.hardware.estimate import CORES, CPUS, NODES, Estimate, Figures
 from netsim.analysis.hardware.offers import Offers
 from netsim.analysis.hardware.size import Equipment, Size
 from netsim.core.arrays import Float64Array, Int64Array
@@ -61,17 +62,18 @@ class Ladder:
         self.sizes = [self._build_size(row, figures, index) for index, row in enumerate(choices)]
         has_room = figures.shortages <= figures.shortages.min()
         self.expected = self._find(has_room, MAX_EXPECTED_UTILIZATION, 1.0)
-        today = sum(
-            _list_costs(scenario, x, [Equipment(y.count)])[0] for x, y in scenario.nodes.items()
+        today = sum(x.count * x.cores for x in scenario.nodes.values())
+        cores = sum(
+            x[choices[:, i], NODES] * x[choices[:, i], CORES] for i, x in enumerate(self._hardware)
         )
-        is_no_less = np.array([each.cost_per_h >= today * (1 - 1e-9) for each in self.sizes])
-        ample = self._find(has_room & is_no_less, AMPLE_UTILIZATION, AMPLE_UTILIZATION)
+        is_no_less = has_room & (cores >= today)
+        ample = self._find(is_no_less, AMPLE_UTILIZATION, AMPLE_UTILIZATION)
         # A limit that no hardware can meet would otherwise ask for the largest size.
-        least = max(today, self.sizes[int(has_room.argmax())].cost_per_h)
-        reach = self._count_up_to(MAX_COST_STEP * least) - 1
+        least = self.sizes[self._find(is_no_less, math.inf, math.inf)].cost_per_h
+        reach = self.count_up_to(MAX_COST_STEP * least) - 1
         self.expected = min(self.expected, reach)
         self.ample = min(max(self.expected, ample), reach)
-        del self.sizes[self._count_up_to(MAX_COST_STEP * self.sizes[self.ample].cost_per_h) :]
+        del self.sizes[self.count_up_to(MAX_COST_STEP * self.sizes[self.ample].cost_per_h) :]
 
     def build(self, equipment: Mapping[str, Equipment]) -> Size:
         """Return the size with one of the offers to each group, even if it is not worth trying."""
@@ -79,7 +81,8 @@ class Ladder:
         choice = np.array([list(each).index(equipment.get(x, each[0])) for x, each in rows])
         return self._build_size(choice, self._evaluate(choice[None]), 0)
 
-    def _count_up_to(self, cost_per_h: float) -> int:
+    def count_up_to(self, cost_per_h: float) -> int:
+        """Return the number of sizes that cost no more than that."""
         return sum(each.cost_per_h <= cost_per_h for each in self.sizes)
 
     def describe(self, equipment: Mapping[str, Equipment]) -> Float64Array:

@@ -64,6 +64,8 @@ MAX_ROUNDS = 3
 MAX_TUNABLE_UTILIZATION = 0.92
 #: A run corrects the calculation if a resource is this busy, and this many times as busy.
 MIN_BOTTLENECK_UTILIZATION, MIN_SURPRISE = 0.7, 1.25
+#: Plain runs that leave a size open lead to ones of up to this multiple of its cost.
+MAX_CLIMB = 2
 #: Nodes are doubled this many times to find a swarm on which all tasks fit.
 MAX_DOUBLINGS = 10
 
@@ -276,7 +278,7 @@ class HardwareSearch:
                 break
             earlier = self.settings, dict(self.min_replicas), self.estimate, self.ladder
             if self._seek_settings(cheaper, 2, only=evens_load, must_meet=True):
-                limit = sum(each.cost_per_h <= cheaper.cost_per_h for each in self.ladder.sizes) - 1
+                limit = self.ladder.count_up_to(cheaper.cost_per_h) - 1
                 lower = find_first(self._passes, limit, limit) if limit >= 0 else None
                 if lower is not None:
                     position = lower
@@ -336,7 +338,8 @@ class HardwareSearch:
 
     def _confirm(self, position: int) -> None:
         """Climb from a size that has steered well to the first that is verified."""
-        sizes = self.ladder.sizes[position : max(position + 2, self.ladder.ample) + 1]
+        dearer = self.ladder.count_up_to(MAX_CLIMB * self.ladder.sizes[position].cost_per_h)
+        sizes = self.ladder.sizes[position : max(position + 3, self.ladder.ample + 1, dearer)]
         steered = self._build(sizes[0])
         self.best, self.found = steered, self._check(steered, Confidence.STEER)
         outcomes: dict[int, tuple[Candidate, Attainment]] = {}
