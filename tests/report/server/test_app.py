@@ -80,8 +80,21 @@ def test_answer_says_why_requests_fail_without_replicas(
     assert "no running task" in final["html"]["summary"]
 
 
-def test_only_a_recommendation_that_was_offered_can_be_applied(client: TestClient) -> None:
-    assert list_stages(ask(client, applied="stack=other.yml")) == ["error"]
+@pytest.mark.parametrize(
+    "values",
+    [
+        {"stack": "other.yml"},
+        {"runs": "10000"},
+        {"services.web.replicas": "5000"},
+        {"load.users.rate": "100000/s"},
+        {"nodes.node.profile": "../outside.yaml"},
+    ],
+    ids=lambda values: next(iter(values)),
+)
+def test_address_cannot_ask_for_more_than_a_recommendation_could(
+    client: TestClient, values: dict[str, str]
+) -> None:
+    assert list_stages(ask(client, applied=[{"title": "", "values": values}])) == ["error"]
 
 
 def test_question_is_stopped_at_the_time_limit(

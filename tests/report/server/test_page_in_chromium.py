@@ -218,6 +218,31 @@ def test_git_applies_the_diff_which_has_the_load_but_not_the_event(
 
 
 @pytest.mark.full
+def test_change_that_the_file_has_taken_is_not_made_twice(page: Page, scenario_file: Path) -> None:
+    page.get_by_label(LOAD).fill("2x")
+    wait_for_stage(page, "final")
+
+    diff = copy(page, "Copy diff").encode()
+    with page.expect_navigation():
+        subprocess.run(["git", "apply"], input=diff, cwd=scenario_file.parent, check=True)
+    wait_for_stage(page, "final")
+
+    expect(page.get_by_label(LOAD)).to_have_value("60/s")
+    expect(page.locator("#changes")).to_be_empty()
+
+
+@pytest.mark.full
+def test_page_asks_again_when_the_server_is_back(page: Page) -> None:
+    page.context.set_offline(True)
+    page.get_by_label("Replicas of web").fill("4")
+    wait_for_stage(page, "offline")
+
+    page.context.set_offline(False)
+
+    expect(page.locator("#changes")).to_contain_text("replicas=4", timeout=60_000)
+
+
+@pytest.mark.full
 def test_machine_type_shows_its_own_cpus(page: Page) -> None:
     cores = page.get_by_label("CPUs each of node")
     cores.fill("3")

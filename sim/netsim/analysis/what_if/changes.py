@@ -13,6 +13,7 @@ from netsim.analysis.what_if.controls import Control, find_total_rps, list_contr
 from netsim.core.errors import NetsimError
 from netsim.core.file_patch import FilePatch
 from netsim.core.units import UnitError, format_decimal
+from netsim.core.yaml_edit import parse_spans
 from netsim.scenario.overrides import Overrides, parse_load_option
 from netsim.scenario.problems import PathTuple, Problem, ScenarioError, format_key_path
 from netsim.scenario.schema.root import Scenario
@@ -116,10 +117,17 @@ def compute_load_factor(scenario: Scenario, overrides: Overrides) -> float:
 
 
 class Edits(NamedTuple):
-    """The patch for some overrides, and the keys that it cannot change."""
+    """The patch for some overrides.
+
+    Attributes:
+        patch: The edits of the files.
+        manual_keys: The keys that it cannot change.
+        checks_without_command: The services of a stack to which it adds only a check's timings.
+    """
 
     patch: FilePatch
     manual_keys: list[str]
+    checks_without_command: list[str]
 
 
 def edit_files(files: InputFiles, original: Scenario, overrides: Overrides) -> Edits:
@@ -133,10 +141,22 @@ def edit_files(files: InputFiles, original: Scenario, overrides: Overrides) -> E
     if rates:  # Each change costs a reload, and a part of the load would be wrong.
         changes.append(join_changes(convert_overrides_to_changes(changed, rates)))
     patcher = Patcher(original)
+    without_command = []
+    for name in original.services:
+        path = f"services.{name}.healthcheck"
+        added = [each for each in patcher.edit(changes).manual if path in each.cli_overrides]
+        if added:  # No command is known. With timings alone, Docker runs that of the image.
+            timings = parse_spans(added[0].cli_overrides[path]).list_children()
+            texts = {f"{path}.{key}": node.source for key, node in timings.items()}
+            changes.remove(added[0])
+            changes += convert_overrides_to_changes(changed, texts)
+        is_enabled_again = overrides.set.get(f"{path}.disable") == "false"
+        if (added or is_enabled_again) and patcher.edits_stack(changes):
+            without_command.append(name)
     manual = [key for each in patcher.edit(changes).manual for key in each.cli_overrides]
     if is_scaled and not rates:
         manual.append("load")
-    return Edits(patcher.build_patch(changes), manual)
+    return Edits(patcher.build_patch(changes), manual, without_command)
 
 
 def _scale_workloads(scenario: Scenario, factor: float) -> dict[str, str]:
@@ -184,7 +204,8 @@ def _merge_healthcheck_changes(
         return {f"{path}.disable": "true"} if was_enabled else {}
     if service.healthcheck is None:
         return {path: _format_mapping(changes)}
-    changes |= {} if was_enabled else {"disable": "false"}
+    if not was_enabled:  # This comes first, because a check that is off has no timings.
+        changes = {"disable": "false"} | changes
     return {f"{path}.{key}": text for key, text in changes.items()}
 
 

@@ -116,6 +116,10 @@ class StackEditor:
                 self._attach(stack, root, network)
         elif key == ("healthcheck",):
             self._add_healthcheck(stack, root, service, text)
+        elif key == ("healthcheck", "disable"):
+            self._switch_healthcheck(stack, root, service, is_on=not value)
+        elif key[0] in _DEPLOY_KEYS and text == "null":
+            self._remove(stack, (*root, "deploy", *key), kept_length=len(root))
         elif key[0] == "sysctls":
             self._set_pair(stack, (*root, "sysctls"), *format_sysctl(str(key[1]), value))
         elif key[0] in _DEPLOY_KEYS:
@@ -199,6 +203,21 @@ class StackEditor:
         if old and "$" in old.source:
             text = _replace_value(old.source, old.value, text.strip('"'))
         self._write(file, path, text)
+
+    def _remove(self, stack: Stack, path: KeyPath, kept_length: int) -> None:
+        """Delete a key from all files, with the mappings below `kept_length` that it empties."""
+        for file in _list_files(stack):
+            document = parse_spans(self.texts[file])
+            if document.find(path) is None:
+                continue
+            emptied = path
+            while len(emptied) > kept_length:
+                parent = document.find(emptied[:-1])
+                if parent is None or len(parent.to_data()) > 1:
+                    break
+                emptied = emptied[:-1]
+            # A key without entries would be null.
+            self._write(file, emptied, "{}" if len(emptied) == kept_length else None)
 
     def _set_pair(self, stack: Stack, path: KeyPath, name: str, value: str) -> None:
         """Set an entry of labels or variables, which are a mapping or a list of NAME=VALUE."""
@@ -284,6 +303,15 @@ class StackEditor:
         self._set(stack, (*root, "healthcheck", "test"), json.dumps(test))
         for option, node in parse_spans(options).list_children().items():
             self._set(stack, (*root, "healthcheck", option), node.source)
+
+    def _switch_healthcheck(
+        self, stack: Stack, root: KeyPath, service: StackService, *, is_on: bool
+    ) -> None:
+        """Turn a health check on or off. Docker refuses `disable` beside a `test`."""
+        path = (*root, "healthcheck")
+        self._set(stack, (*path, "disable"), "false" if is_on else "true")
+        if not is_on or service.health_test[:1] == ("NONE",):
+            self._remove(stack, (*path, "test"), kept_length=len(path))
 
     def _remove_other_constraints(self, stack: Stack, path: KeyPath, kept: tuple[str, ...]) -> None:
         """Delete the placement constraints that are not in `kept` and use no variable."""

@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 import gc
-import hashlib
 import os
 import threading
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from typing import Annotated, Any, Literal, NamedTuple
-
-from pydantic import AfterValidator, BaseModel, ConfigDict
+from typing import Any, Literal, NamedTuple
 
 from netsim.analysis.experiment.runner import Execution
 from netsim.analysis.loading import load
@@ -21,19 +18,17 @@ from netsim.analysis.plan.search import plan
 from netsim.analysis.progress import ProgressCallbacks
 from netsim.analysis.run import run
 from netsim.analysis.what_if.changes import (
-    InvalidChangeError,
-    build_overrides,
     compute_load_factor,
     edit_files,
     find_control_of_problem,
 )
 from netsim.analysis.what_if.controls import list_controls
 from netsim.analysis.what_if.stages import (
-    Action,
     add_what_if_fault_or_operation,
     choose_preview_period,
     simulate_preview,
 )
+from netsim.analysis.what_if.state import WhatIfState
 from netsim.core.errors import Interrupted, NetsimError
 from netsim.core.grouping import group_by_key
 from netsim.core.interrupt import stop_simulations_on_event
@@ -45,7 +40,7 @@ from netsim.report.html.page import load_template
 from netsim.report.html.tiles import StatTile, list_known_tiles, list_run_tiles
 from netsim.report.presentation import build_run_view
 from netsim.report.presentation.phrases import to_sentence
-from netsim.report.presentation.view import RecommendationView, RunView
+from netsim.report.presentation.view import RunView
 from netsim.report.text import plan as plan_wording
 from netsim.results.result import ResultData
 from netsim.results.versions import get_versions
@@ -59,41 +54,19 @@ DEBOUNCE_BEFORE_FULL_RUN_S = 0.25
 #: `preview` is one short run, `partial` lacks some sections, and `final` equals `netsim run`.
 Stage = Literal["preview", "partial", "final"]
 #: Receives a part of an answer. It can have the `stage`, new `html` by the ID of its element, the
-#: `errors` and the changed `texts` by the path of their control, and the `load_factor`.
+#: `errors` and the changed `texts` by the path of their control, the `load_factor`, and the `state`
+#: that the address is to hold.
 Publish = Callable[[dict[str, Any]], None]
-MAX_TYPED_LENGTH = 100
 
 
-class Question(BaseModel):
+class Question(WhatIfState):
     """What the page asks.
 
     Attributes:
-        typed: What the user has typed or chosen, by the path of the control.
-        applied: The key of the recommendation that was applied last. `typed` comes on top of it.
-        action: A crash, drain or deploy to play.
         size_group: A node group whose minimum size with one node down is wanted.
     """
 
-    model_config = ConfigDict(extra="forbid")
-
-    typed: dict[str, Annotated[str, AfterValidator(lambda text: text[:MAX_TYPED_LENGTH])]] = {}
-    applied: str | None = None
-    action: Action | None = None
     size_group: str | None = None
-
-
-class _Offer(NamedTuple):
-    """A recommendation that a click applies. The page gets only its key, so it can name no file.
-
-    Attributes:
-        title: The change, as an instruction.
-        values: Its `--set` options, after those of the question that it was made for.
-        question: That question, to which the user can return.
-    """
-
-    title: str
-    values: Mapping[str, object]
-    question: Question
 
 
 class _Summary(NamedTuple):
@@ -129,7 +102,6 @@ class WhatIfSession:
         self._original: Scenario | None = None
         self._baseline: _Summary | None = None
         self._models = ModelCache()
-        self._offers: dict[str, _Offer] = {}
 
     def read_file_change_token(self) -> str:
         """Return a text that changes whenever the file, or a file that it names, is saved."""
@@ -167,6 +139,9 @@ class WhatIfSession:
             return
         try:
             with stop_simulations_on_event(cancel), suppress(Interrupted):
+                question = question.follow_file(self._load_unmodified_scenario())
+                state = question.model_dump(exclude={"size_group"})
+                publish({"state": state, "html": _render("trial", question=question)})
                 self._answer(question, cancel, publish)
         except NetsimError as error:
             publish({"stage": "error", **_describe_error(error, question)})
@@ -183,25 +158,12 @@ class WhatIfSession:
             self._original = scenario
         return self._original
 
-    def _read_overrides(self, question: Question) -> Overrides:
-        """Return the overrides of a question, apart from its action."""
-        original = self._load_unmodified_scenario()
-        if question.applied is None:
-            return build_overrides(original, question.typed)
-        if question.applied not in self._offers:
-            raise InvalidChangeError("the server was restarted, so apply the recommendation again")
-        applied = Overrides(self._offers[question.applied].values)
-        return applied.merge(build_overrides(load(self._files, applied), question.typed))
-
     def _answer(self, question: Question, cancel: threading.Event, publish: Publish) -> None:
         original = self._load_unmodified_scenario()
-        offer = self._offers.get(question.applied or "")
-        publish({"html": _render("trial", question=question, offer=offer)})
-        changes = overrides = self._read_overrides(question)
+        changes = overrides = question.to_overrides(self._files, original)
         scenario = original if changes == Overrides() else load(self._files, changes)
         factor = compute_load_factor(original, changes)
         publish({"texts": _list_changed_texts(original, scenario), "load_factor": factor})
-        offer_key = partial(self._make_offer, question, changes)
 
         def show(result: ResultData, stage: Stage) -> None:
             if cancel.is_set():  # The result may be incomplete.
@@ -209,7 +171,7 @@ class WhatIfSession:
             summary = _Summary.from_result(result, stage)
             if overrides == Overrides() and not self._has_final_baseline():
                 self._baseline = summary
-            html = _render("summary", "details", summary=summary, offer_key=offer_key)
+            html = _render("summary", "details", summary=summary, can_apply=True)
             if stage != "partial" or not question.action:
                 # A node needs a unique name to be crashed, even if netsim has made it up.
                 named = copy_result_with_node_hostnames(result, names_assumed_nodes=True)
@@ -249,13 +211,6 @@ class WhatIfSession:
     def _simulate_preview(self, scenario: Scenario, load_factor: float) -> ResultData:
         period = choose_preview_period(self._load_unmodified_scenario(), load_factor, self._models)
         return simulate_preview(scenario, period, self._models)
-
-    def _make_offer(self, question: Question, changes: Overrides, view: RecommendationView) -> str:
-        """Remember a recommendation for a question, and return the key that applies it."""
-        values = changes.with_values(view.values).set
-        key = hashlib.blake2b(repr((values, question)).encode(), digest_size=8).hexdigest()
-        self._offers[key] = _Offer(view.title, values, question)
-        return key
 
     def _has_final_baseline(self) -> bool:
         return self._baseline is not None and self._baseline.stage == "final"

@@ -16,8 +16,8 @@ const STATUS_BY_STAGE = {
   offline: "The server does not answer. Start netsim serve again.",
 };
 const form = $("#controls");
-// The question, apart from a search for a size. The address keeps it across a reload.
-let state = { typed: {}, applied: null, action: null };
+// All that the user has changed, as `WhatIfState` defines it. Only the address keeps it.
+let state;
 let request = new AbortController();
 let animation = 0;
 let typingTimer = 0;
@@ -61,11 +61,16 @@ function showLoadFactor(factor) {
   slider.ariaValueText = $("#load-factor").textContent = `${+factor.toPrecision(3)}× the load in the file`;
 }
 
+function saveState(changes = {}) {
+  state = { ...state, ...changes };
+  history.replaceState(null, "", `#${encodeURIComponent(JSON.stringify(state))}`);
+}
+
 function dropAnswer() {
   request.abort();
   clearTimeout(typingTimer);
   cancelAnimationFrame(animation);
-  history.replaceState(null, "", `#${encodeURIComponent(JSON.stringify(state))}`);
+  saveState();
   setStage("asking");
 }
 
@@ -79,6 +84,7 @@ async function ask(sizeGroup = null) {
   $("#sizing").innerHTML = sizeGroup ? '<p class="panel">Searching for the smallest size…</p>' : "";
   try {
     const response = await fetch("/answer", { method: "POST", body: JSON.stringify(question), signal });
+    if (response.status === 422 && location.hash) return location.replace(location.pathname); // A damaged address.
     const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
     let rest = "";
     for (let chunk; !(chunk = await reader.read()).done; ) {
@@ -92,7 +98,12 @@ async function ask(sizeGroup = null) {
   }
 }
 
-function show({ stage, html = {}, errors, texts, load_factor }) {
+function show({ stage, html = {}, errors, texts, load_factor, state: kept }) {
+  if (kept) {
+    const hasLostField = Object.keys(state.typed).some((name) => !(name in kept.typed));
+    saveState(kept);
+    if (hasLostField) showFields({});
+  }
   const focusedId = document.activeElement.id;
   const time = $("#clock")?.value;
   for (const [id, part] of Object.entries(html)) document.getElementById(id).innerHTML = part;
@@ -164,12 +175,14 @@ function play() {
 function handleClick({ target }) {
   const { verb, size, set, apply, state: changes } = target.dataset;
   if (target.id === "play") return play();
+  const { load, ...fields } = state.typed;
   if (verb) state.action = [verb, target.value];
   else if (size) state.action = null;
   else if (set) state.typed[set] = target.value;
-  // A recommendation includes all that was typed, apart from the load.
-  else if (apply) state = { ...state, applied: apply, typed: "load" in state.typed ? { load: state.typed.load } : {} };
-  else if (changes) state = { ...state, ...JSON.parse(changes) };
+  // A recommendation comes on top of all that was typed. Only the load stays in its field.
+  else if (apply) saveState({ applied: [...state.applied, { ...JSON.parse(apply), typed: fields }], typed: { ...(load && { load }) } });
+  else if (target.id === "undo") state.typed = { ...state.applied.pop().typed, ...state.typed };
+  else if (changes) saveState(JSON.parse(changes));
   else return;
   if (apply) $("#answer").scrollIntoView({ block: "end" });
   ask(size);
@@ -191,24 +204,28 @@ function handleInput({ target }) {
 }
 
 function restoreState() {
+  state = { applied: [], typed: {}, was: {}, action: null };
   try {
-    const { typed = {}, applied = null, action = null } = JSON.parse(decodeURIComponent(location.hash.slice(1)));
-    state = { typed, applied, action };
+    const saved = JSON.parse(decodeURIComponent(location.hash.slice(1)));
+    state = { ...state, ...saved, typed: { ...saved.typed }, applied: Array.isArray(saved.applied) ? saved.applied : [] };
   } catch {
     // The address holds no changes.
   }
   showFields({});
+  ask();
 }
 
 setInterval(async () => {
   const response = await fetch("/revision").catch(() => null);
-  if (response?.ok && (await response.text()) !== REVISION) location.reload();
+  if (!response?.ok) return;
+  if ((await response.text()) !== REVISION) location.reload();
+  else if (document.body.dataset.stage === "offline") ask();
 }, 1000);
 
 if (form) {
   document.addEventListener("click", handleClick);
   document.addEventListener("input", handleInput);
   form.addEventListener("submit", (event) => event.preventDefault());
+  addEventListener("hashchange", restoreState);
   restoreState();
-  ask();
 }

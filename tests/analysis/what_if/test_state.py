@@ -1,0 +1,131 @@
+"""The changes of the what-if page follow the file, and its diff gives the swarm that it shows."""
+
+from __future__ import annotations
+
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+import netsim
+from netsim.analysis.what_if.changes import edit_files
+from netsim.analysis.what_if.controls import list_controls
+from netsim.analysis.what_if.state import WhatIfState
+from netsim.scenario.overrides import Overrides
+from tests.helpers import REPO_ROOT
+
+API = "services.api.replicas"
+MORE_REPLICAS = {"title": "Add replicas.", "typed": {"services.web.replicas": "5"}}
+MORE_REPLICAS["values"] = {API: "7"}
+
+
+@pytest.fixture
+def file(tmp_path: Path) -> Path:
+    return Path(shutil.copy(REPO_ROOT / "scenarios/quickstart.yaml", tmp_path))
+
+
+def ask(file: Path, address: dict) -> tuple[dict, Overrides]:
+    """Return the new address and the overrides, as a server that has just started finds them."""
+    original = netsim.load(file)
+    state = WhatIfState.model_validate(address).follow_file(original)
+    return state.model_dump(), state.to_overrides(file, original)
+
+
+def save(file: Path, overrides: Overrides) -> None:
+    edit_files(file, netsim.load(file), overrides).patch.write()
+
+
+def test_changes_that_the_file_has_taken_are_dropped(file: Path) -> None:
+    address, overrides = ask(file, {"applied": [MORE_REPLICAS], "typed": {"load": "2x"}})
+    assert (overrides.set, overrides.load_rps) == ({"services.web.replicas": "5", API: "7"}, 480)
+    assert ask(file, address) == (address, overrides)
+
+    save(file, overrides)
+
+    assert ask(file, address) == (WhatIfState().model_dump(), Overrides())
+
+
+def test_edit_of_the_file_wins_and_leaves_the_other_changes(file: Path) -> None:
+    address, _ = ask(file, {"applied": [MORE_REPLICAS], "typed": {"load": "2x"}})
+
+    save(file, Overrides({API: "8"}))
+
+    address, overrides = ask(file, address)
+    assert (address["applied"], address["typed"]) == ([], MORE_REPLICAS["typed"] | {"load": "2x"})
+    assert overrides.set == MORE_REPLICAS["typed"]
+
+
+def test_factor_on_a_number_of_users_is_not_applied_twice(tmp_path: Path) -> None:
+    file = tmp_path / "users.yaml"
+    file.write_text(
+        "netsim: 1\nnodes: {node: {role: manager}}\nservices: {web: {ports: ['80:80']}}\n"
+        "load: {users: {from: outside, to: 'web:80', users: 6, think_time: 1s}}\n"
+    )
+    address, overrides = ask(file, {"typed": {"load": "2x"}})
+
+    save(file, overrides)
+
+    assert ask(file, address)[1] == Overrides()
+
+
+#: Fields that are Compose keys. The file's health check has a command, and `cache` has no check.
+COMPOSE_FIELDS = [
+    {"services.web.resources.limits.cpus": "none"},
+    {"services.web.healthcheck.interval": "none"},
+    {"services.cache.healthcheck.interval": "5s", "services.cache.healthcheck.start_period": "9s"},
+    {"services.db.healthcheck.interval": "5s"},
+    {"services.web.healthcheck.interval": "2s", "services.web.healthcheck.start_period": "0s"},
+    {"services.db.resources.limits.cpus": "0.5"},
+    {"services.db.replicas": "3"},
+    {"services.web.replicas": "1"},
+    {"services.db.replicas": "0"},
+    {"services.db.update_config.order": "start-first"},
+    {"services.web.update_config.order": "start-first", "services.web.ports": "host"},
+    {"networks.back.encrypted": "true"},
+]
+
+
+@pytest.mark.slow
+@pytest.mark.sample(every=4)
+@pytest.mark.parametrize("typed", COMPOSE_FIELDS, ids=lambda typed: "=".join(min(typed.items())))
+def test_stack_with_the_diff_has_the_findings_and_verdict_of_the_page(
+    typed: dict[str, str], tmp_path: Path
+) -> None:
+    file = Path(shutil.copy(Path(__file__).with_name("one-app.yml"), tmp_path))
+    address, overrides = ask(file, {"typed": typed})
+    expected = summarize(file, overrides)
+
+    edits = edit_files(file, netsim.load(file), overrides)
+    edits.patch.write()
+
+    assert edits.manual_keys == []
+    assert summarize(file, Overrides()) == expected
+    assert ask(file, address)[1] == Overrides()
+    if shutil.which("docker"):
+        subprocess.run(["docker", "stack", "config", "-c", file], check=True, capture_output=True)
+
+
+def summarize(file: Path, overrides: Overrides) -> tuple:
+    """Return the fields, findings and verdict, with what a stack file cannot say."""
+    cpu_times = {f"services.{name}.work.cpu": "2ms" for name in ("web", "db", "cache")}
+    known = Overrides(cpu_times, load_rps=10, nodes="3x4")
+    scenario = netsim.load(file, known.merge(overrides))
+    result = netsim.run(scenario, runs=1, effort="verdict")
+    given = {path: x.text for path, x in list_controls(scenario).items() if not x.is_assumed}
+    if not scenario.services["web"].enabled_healthcheck:
+        del given["services.web.healthcheck.start_period"]
+    return given, sorted(each.code for each in result.findings), result.status
+
+
+@pytest.mark.parametrize("check", ["{disable: true}", "{test: [NONE]}"])
+def test_check_that_was_off_is_turned_on_and_named(check: str, tmp_path: Path) -> None:
+    file = tmp_path / "stack.yml"
+    file.write_text(f"services:\n  web:\n    image: a:1\n    healthcheck: {check}\n")
+    _, overrides = ask(file, {"typed": {"services.web.healthcheck.interval": "5s"}})
+
+    edits = edit_files(file, netsim.load(file), overrides)
+    edits.patch.write()
+
+    assert (edits.manual_keys, edits.checks_without_command) == ([], ["web"])
+    assert netsim.load(file).services["web"].enabled_healthcheck.interval == 5 * 10**12
