@@ -79,7 +79,6 @@ COMPOSE_FIELDS = [
     {"services.db.resources.limits.cpus": "0.5"},
     {"services.db.replicas": "3"},
     {"services.web.replicas": "1"},
-    {"services.db.replicas": "0"},
     {"services.db.update_config.order": "start-first"},
     {"services.web.update_config.order": "start-first", "services.web.ports": "host"},
     {"networks.back.encrypted": "true"},

@@ -118,10 +118,16 @@ class StackEditor:
             self._add_healthcheck(stack, root, service, text)
         elif key == ("healthcheck", "disable"):
             self._switch_healthcheck(stack, root, service, is_on=not value)
-        elif key[0] in _DEPLOY_KEYS and text == "null":
-            self._remove(stack, (*root, "deploy", *key), kept_length=len(root))
         elif key[0] == "sysctls":
             self._set_pair(stack, (*root, "sysctls"), *format_sysctl(str(key[1]), value))
+        else:
+            return self._set_plain_key(stack, root, key, text)
+        return True
+
+    def _set_plain_key(self, stack: Stack, root: KeyPath, key: KeyPath, text: str) -> bool:
+        """Write a key that has the same name in a stack file. Return False if there is none."""
+        if key[0] in _DEPLOY_KEYS and text == "null":
+            self._remove(stack, (*root, "deploy", *key), kept_length=len(root))
         elif key[0] in _DEPLOY_KEYS:
             self._set(stack, (*root, "deploy", *key), _format_for_docker(key, text))
         elif key[0] in _SERVICE_KEYS:
