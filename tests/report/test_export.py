@@ -92,12 +92,12 @@ def test_traces_import_back_to_the_same_call_graph(out: Path) -> None:
     imported = import_files(out / "traces.jsonl")
 
     assert count_calls(imported) == {
-        "web/buy": {"api/stock": 2, "slow/": 1, "mailer/": 1},
+        "web/buy": {"api/stock": 2, "slow/": 1, "mailer/process-mail": 1},
         "web/view": {"api/price": 1},
         "api/stock": {},
         "api/price": {},
         "slow/": {},
-        "mailer/": {"api/price": 1},
+        "mailer/process-mail": {"api/price": 1},
     }
     web = loads(imported.to_yaml()[0]).services["web"]
     stock, slow, mail = web.routes["/buy"].calls or ()

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import gc
-import math
 import multiprocessing.resource_tracker
 import os
 import signal
+import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -57,7 +57,11 @@ class ProcessPool(Executor):
 
         workers = min(max_workers, MAX_WINDOWS_WORKERS) if IS_WINDOWS else max_workers
         self._pool = loky.ProcessPoolExecutor(
-            workers, initializer=_init_worker, initargs=(os.getpid(), initializer)
+            workers,
+            initializer=_init_worker,
+            initargs=(os.getpid(), initializer),
+            # loky would take the models that a worker keeps for a leak, and restart it.
+            env={"LOKY_MAX_MEMORY_LEAK_SIZE": str(sys.maxsize)},
         )
         if not IS_WINDOWS:  # Starting these later would unblock SIGINT.
             resource_tracker.ensure_running()
@@ -90,10 +94,6 @@ def _block_sigint() -> Iterator[None]:
 
 
 def _init_worker(parent_pid: int, initializer: Callable[[], object] | None) -> None:
-    from loky import process_executor
-
-    # loky would take the models that a worker keeps for a leak, and restart it with a warning.
-    process_executor._MAX_MEMORY_LEAK_SIZE = math.inf
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     tune_garbage_collector()
     threading.Thread(target=_exit_with_parent, args=(parent_pid,), daemon=True).start()

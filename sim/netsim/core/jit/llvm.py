@@ -81,6 +81,7 @@ def compile_ir(ir: str) -> bytes:
     module.data_layout = str(machine.target_data)
     module.verify()
     options = llvm.create_pipeline_tuning_options(speed_level=1)
+    # llvmlite warns that LLVM 22 can miscompile addresses from `inttoptr` in unrolled loops.
     options.loop_vectorization = options.slp_vectorization = options.loop_unrolling = False
     builder = llvm.create_pass_builder(machine, options)
     passes = builder.getModulePassManager() if optimizes else _create_minimal_passes()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import json
 import os
 import re
@@ -77,7 +78,10 @@ _SARIF_LINK_START_PATTERN = re.compile(r"\[(?=[^\]]*\]\()")
 
 
 class SourceAnnotation(NamedTuple):
-    """A remark about a place in a file. `line` and `column` count from 1; 0 means unknown."""
+    """A remark about a place in a file. `line` and `column` count from 1; 0 means unknown.
+
+    `subject` tells it from others of its rule if it has no line, and is the same in every run.
+    """
 
     rule: str
     severity: Severity
@@ -85,6 +89,7 @@ class SourceAnnotation(NamedTuple):
     file: str | None
     line: int
     column: int = 0
+    subject: str = ""
 
 
 def _list_annotations(result: ResultData) -> Iterator[SourceAnnotation]:
@@ -94,7 +99,7 @@ def _list_annotations(result: ResultData) -> Iterator[SourceAnnotation]:
         yield early_end
     for threshold in result.thresholds:
         text = f"{format_threshold(threshold)}: {format_measured_threshold_value(threshold)}"
-        place = result.source, threshold.line, threshold.column
+        place = result.source, threshold.line, threshold.column, threshold.text
         if threshold.status == "fail":
             yield SourceAnnotation("threshold-failed", "error", text, *place)
         elif threshold.status == "inconclusive":
@@ -265,4 +270,7 @@ def _to_sarif_result(
         region = {"startLine": max(annotation.line, 1), "startColumn": max(annotation.column, 1)}
         location = {"artifactLocation": {"uri": uri}, "region": region}
         entry["locations"] = [{"physicalLocation": location}]
+    if annotation.subject and not annotation.line:  # GitHub would hash line 1 for all of them.
+        digest = hashlib.sha256(annotation.subject.encode()).hexdigest()[:16]
+        entry["partialFingerprints"] = {"primaryLocationLineHash": f"{digest}:1"}
     return entry

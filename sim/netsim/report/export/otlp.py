@@ -164,14 +164,13 @@ class _TraceWriter:
         has_failed = attempt.has_server_failed or end_ps is None  # Then its task has died.
         attributes: dict[str, str | int | None] = {
             "error.type": _get_error(attempt) if has_failed else None,
-            "http.route": attempt.route or "/",
         }
         if attempt.is_delivery:
             kind_and_name = _CONSUMER, f"process {attempt.queue}"
             attributes |= _build_messaging_span_attributes(attempt, "process")
         else:
             kind_and_name = _SERVER, f"GET {attempt.route or '/'}"
-            attributes["http.request.method"] = "GET"
+            attributes |= {"http.route": attempt.route or "/", "http.request.method": "GET"}
         times_ps = start_ps, max(start_ps, attempt.end_ps or 0) if end_ps is None else end_ps
         return self._add_span(parent, kind_and_name, times_ps, attributes)
 
@@ -221,4 +220,9 @@ def _get_error(attempt: AttemptTrace) -> str | None:
 
 
 def _build_messaging_span_attributes(attempt: AttemptTrace, operation: str) -> dict[str, str]:
-    return {"messaging.destination.name": attempt.queue, "messaging.operation.type": operation}
+    return {
+        "messaging.system": "netsim",  # The simulated queue is that of no particular broker.
+        "messaging.destination.name": attempt.queue,
+        "messaging.operation.name": operation,
+        "messaging.operation.type": operation,
+    }
