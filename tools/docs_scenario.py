@@ -92,6 +92,7 @@ nodes:
         {
             "NodeGroup": "Node group",
             "ResolverSpec": "Resolver",
+            "FirewallSpec": "Firewall",
             "NodeSysctls": "Node sysctls",
             "NicSpec": "NIC",
             "BondSpec": "Bond",

@@ -36,6 +36,9 @@ kinds:
   reachability:
     what: Who reaches whom
     tolerance: Exact
+  conformance:
+    what: Statements of Docker's specification
+    tolerance: Simulated or reported
   balancing:
     what: Balancing between tasks
     tolerance: 1.5x, or 20% if fitted
@@ -379,6 +382,39 @@ scores:
     largest_miss: A leader that took over 90 s to rejoin
     command: pytest -m '' tests/simulation/controlplane
     hardware: namespaces
+  - what: Statements of the specification, before it was read
+    kind: conformance
+    lab: validation/conformance
+    agree: 61
+    cases: 78
+    blind: true
+    tolerance: Simulated or reported
+    largest_miss: A busy encrypted overlay passed, which is now fixed
+    command: pytest -m '' tests/oracles/test_conformance.py
+    hardware: files
+    model_labelled: true
+    is_worst_of_kind: true
+  - what: The same statements now
+    kind: conformance
+    lab: validation/conformance
+    agree: 78
+    cases: 78
+    blind: false
+    tolerance: Simulated or reported
+    largest_miss: None
+    command: pytest -m '' tests/oracles/test_conformance.py
+    hardware: files
+    model_labelled: true
+  - what: Those that were wrong, on a real swarm
+    kind: null
+    lab: validation/conformance
+    agree: 13
+    cases: 13
+    blind: false
+    tolerance: The same outcome
+    largest_miss: None
+    command: python -m validation.swarm_lab.statements
+    hardware: guests
   - what: Who reaches whom
     kind: reachability
     lab: validation/swarm_lab/routing

@@ -79,6 +79,7 @@ CASES = {
         "fails", {"db.deploy.placement.constraints": ["node.platform.arch == amd64"]}
     ),
     "no-common-network": Case("fails", {"db.networks": ["back"]}),
+    "no-task-starts": Case("fails", {"web.ports": ["80:8000", {"published": 80800, "target": 81}]}),
     "no-replicas": Case("fails", {"db.deploy.replicas": 0}, "services.db.replicas=0"),
     "traefik-labels": Case("fails", traefik("--providers.swarm") | {"web.labels": ROUTE}),
     "traefik-local-tasks": Case(

@@ -52,6 +52,8 @@ class CauseCode(StrEnum):
     PORTS = auto()
     GATEWAY_PORTS = auto()
     GATEWAY_TIMEOUT = auto()
+    FIREWALL_TIMEOUT = auto()
+    IPSEC_PACKETS = auto()
     BACKLOG = auto()
     WORKERS = auto()
     CLIENT_POOL = auto()

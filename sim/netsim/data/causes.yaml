@@ -9,6 +9,8 @@ conntrack: {traits: [table], proposals: [keep_alive, server_keepalive, table_siz
 port_reuse: {traits: [no_utilization], proposals: [host_mode, keep_alive, newer_kernel]}
 gateway_ports: {proposals: [keep_alive, gateway_ports]}
 gateway_timeout: {traits: [no_utilization], proposals: [tcp_keepalive]}
+firewall_timeout: {traits: [no_utilization], proposals: [tcp_keepalive]}
+ipsec_packets: {traits: [traffic], proposals: [larger_mtu], reason: no_change.ipsec_packets}
 rate_limit: {traits: [no_utilization, at_caller], proposals: [real_address, call_limit, no_retries, quota]}
 userland_proxy: {traits: [no_utilization], proposals: [no_userland_proxy, host_network], stages: [proxy]}
 encryption: {traits: [no_utilization], proposals: [larger_mtu], reason: no_change.encryption, stages: [esp.encrypt,

@@ -53,6 +53,12 @@ cause:
   gateway_timeout:
     meaning: The NAT gateway has forgotten an idle connection.
     fix: Enable TCP keepalive.
+  firewall_timeout:
+    meaning: The provider's firewall has forgotten an idle connection.
+    fix: Enable TCP keepalive.
+  ipsec_packets:
+    meaning: The limit is the sequence numbers of IPsec between two nodes.
+    fix: Spread the tasks over more nodes, or encrypt with a VPN.
   backlog:
     meaning: >-
       As a bottleneck, the listen backlog is too short. After an event, all tasks run, but a queue of requests or
@@ -107,7 +113,7 @@ cause:
     meaning: The limit is a call that each request repeats in sequence.
     fix: Parallel calls.
   userland_proxy:
-    meaning: The limit is docker-proxy, which relays connections to `localhost`.
+    meaning: The limit is docker-proxy, which relays connections to a port of the same node.
     fix: "`userland_proxy: false`, or the host network."
   encryption:
     meaning: The limit is the CPU time of an encrypted overlay.
@@ -474,7 +480,7 @@ slowdown:
   slowdown.bond_link:
     meaning: One link of a bond is full while another has room.
   slowdown.userland_proxy:
-    meaning: docker-proxy relays connections to `localhost`, which takes a quarter of the latency or more.
+    meaning: docker-proxy relays connections within a node, which takes a quarter of the latency or more.
   slowdown.largest_delay:
     meaning: Names the largest part of a latency.
   slowdown.strict_turns:

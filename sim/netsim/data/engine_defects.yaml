@@ -4,12 +4,14 @@
 #   affected   Ranges of [first affected release, first fixed release]. A range that starts at 20.10.0
 #              starts with the oldest release that netsim knows, because the first bad one is unknown.
 #              The ranges follow the release tags that contain the commits named in `source`.
-#              From 29.8 on, they follow the release notes, without those of 29.9.1 to 29.9.3.
+#              From 29.8 on, they follow the release notes. `next` means that no release has the fix.
 #   condition  What a scenario must use for the defect to matter. See results/docker_releases.py.
 #   effect     What goes wrong, as a clause without a final period.
 #   severity   warning if the defect occurs reliably, and note if it needs a race or a rare event.
 #   drops      Only for a defect of pairs: the traffic that is lost between a node with an affected
 #              release and a node with any other release. netsim simulates this loss.
+#   on_other_port
+#              Instead, any affected node loses that traffic if the data path port is not the default.
 #   worsens_moves
 #              Whether it can strike when tasks move, and is not simulated. Rows of the failure matrix name it.
 #   source     Commits and pull requests of moby/moby. Only those that netsim simulates were reproduced.
@@ -21,6 +23,15 @@ engine-mixed-ipsec:
   severity: error
   drops: esp
   source: "issue 51798; pull request 51951 (51664a25d7); release notes of 29.2.1"
+engine-ipsec-port:
+  title: Encrypted overlays fail on another data path port
+  affected: [[20.10.0, 23.0.7], [24.0.0, 24.0.3]]
+  condition: encrypted overlays on another port
+  effect: the IPsec policy covers only port 4789, so encrypted overlay networks carry no traffic between nodes
+  severity: error
+  drops: esp
+  on_other_port: true
+  source: "issue 45635"
 engine-cuts-connections:
   title: Connections are cut when a task stops
   affected: [[25.0.13, 25.0.15], [29.0.0, 29.1.5]]
@@ -219,3 +230,25 @@ engine-reused-addresses:
   severity: note
   worsens_moves: true
   source: "pull requests 53833 and 54282; release notes of 29.10.0 and 29.10.1"
+engine-rejects-local-image:
+  title: A task is rejected although its node has the image
+  affected: [[29.6.0, 29.7.0]]
+  condition: starts
+  effect: a task can be rejected if the registry answers "unauthorized", even on a node that has the image, which can block a failover
+  severity: note
+  worsens_moves: true
+  source: "introduced by a7cf7eac0a; fixed by 898a7d799e"
+engine-firewalld-cleartext:
+  title: A firewalld reload breaks encrypted overlays
+  affected: [[20.10.0, 29.9.3]]
+  condition: encrypted overlays
+  effect: a reload of firewalld can remove the rules of encrypted overlays, after which the node sends cleartext that its peers drop
+  severity: note
+  source: "a5abb8b1d4"
+engine-recreated-ingress:
+  title: A new ingress network misses nodes without tasks
+  affected: [[20.10.0, next]]
+  condition: a recreated ingress network
+  effect: after the ingress network is recreated, a node without tasks refuses connections to the routing mesh until a later event
+  severity: note
+  source: "911d37c98 in moby/swarmkit"

@@ -140,6 +140,19 @@ behaviors:
     steps:
       - {since: "20.10", value: true, text: "cannot be reached from other bridges of its node", evidence: measured, confidence: high, source: "28.5.2: the DOCKER-ISOLATION chains"}
       - {since: "29.0", value: false, text: "can be reached from other bridges of its node", evidence: read, confidence: medium, source: "moby#49981 removed those chains"}
+  hairpins_without_icc:
+    subject: a published port on a bridge that isolates its containers, such as docker_gwbridge,
+    relevant_to: no userland proxy
+    steps:
+      - {since: "20.10", value: false, text: "cannot be reached from that bridge", evidence: read, confidence: medium, source: "commit message of 30d5aee166"}
+      - {since: "29.9", value: true, text: "can be reached from that bridge", evidence: read, confidence: high, source: "30d5aee166"}
+  allocates_ipv6_subnets:
+    subject: an overlay with an IPv6 subnet
+    relevant_to: IPv6 subnets
+    harmful_value: false
+    steps:
+      - {since: "20.10", value: true, text: "gets its addresses", evidence: read, confidence: medium, source: "26.1.5: the default IPAM driver has one address space for both versions"}
+      - {since: "27.0", value: false, text: "is never allocated, so its tasks stay new", evidence: measured, confidence: high, source: "28.5.2; since 27.0.1, RequestPool looks for the subnet among the IPv4 pools"}
   macvlan_shares:
     subject: a second macvlan network on the same parent interface
     relevant_to: networks that share a parent

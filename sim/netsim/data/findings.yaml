@@ -143,6 +143,15 @@ stack:
     verdict_effect: none
     why: The overlay driver turns IPsec on if the option `encrypted` exists, whatever its value is.
     fix: To turn encryption off, remove the option. To keep it, set it to "".
+  no-task-starts:
+    title: No task starts
+    verdict_effect: fails
+    needs_requests: true
+    quotes_repeats: true
+    harm: cannot_serve
+    severity: error
+    why: Docker checks a network's MTU, the name of an interface and a port in the long syntax only after the stack is deployed. Its tasks then fail or stay "New".
+    fix: Correct the value.
   loopback-only:
     title: Server listens only on loopback
     verdict_effect: fails
@@ -664,6 +673,42 @@ limit:
     verdict_effect: fails
     why: The provider rejects the requests above its limit, however many replicas send them.
     fix: Cache or batch the calls, or ask the provider for a higher limit.
+  firewall-connections:
+    title: Provider's firewall tracks too many connections
+    verdict_effect: fails
+    why: The firewall in front of a cloud machine has its own table, which no sysctl enlarges. It drops new connections when that is full.
+    fix: Spread the external traffic over more nodes.
+  firewall-idle:
+    title: Provider's firewall forgets idle connections
+    verdict_effect: fails
+    why: It does so even for a private address, and notifies neither end. The next request on such a connection hangs, and a late response is lost.
+    fix: Send TCP keepalives, or close idle connections, before the firewall's timeout.
+  firewall-packets:
+    title: Provider drops packets from the internet
+    verdict_effect: fails
+    why: Google limits the packets per second that a machine gets from outside its network.
+    fix: Spread the external traffic over more nodes.
+  ipsec-packets:
+    title: IPsec runs out of sequence numbers
+    verdict_effect: fails
+    why: >-
+      Each direction between two nodes has 2^32 sequence numbers for all encrypted overlays, until Docker changes the keys after 12 hours.
+      Linux then drops every packet, without an error. A load profile counts with its mean in the busiest 12 hours. No release has a fix.
+    fix: Spread the tasks over more nodes, raise the MTU, or encrypt with a VPN.
+  split-subnets:
+    title: VIP does not work across subnets
+    verdict_effect: fails
+    requires: []
+    why: >-
+      A node's load balancer reaches only the VIPs and tasks in its own subnet. Docker puts about one address in eight into the
+      second subnet while the first still has room, so any deployment or restart can break calls. The simulated figures do not show this.
+    fix: "Use one larger subnet, or `endpoint_mode: dnsrr`."
+  service-name:
+    title: Service name does not resolve
+    verdict_effect: prevents_pass
+    requires: []
+    why: On a macvlan or ipvlan network, a service has no DNS record, nor has `tasks.SERVICE`. Only the containers on the same node resolve.
+    fix: Call the service over an overlay. If the caller gets the addresses elsewhere, ignore this finding.
   gateway-idle:
     title: NAT gateway forgets idle connections
     verdict_effect: fails
@@ -929,6 +974,15 @@ risk:
       overlay that overlaps another network, but its tasks stay "New" or are rejected with "Pool overlaps with other one on this
       address space". netsim takes the other networks to be created in the order of the file.
     fix: Give the network a free subnet, or move the swarm's address pool away from the bridges of the nodes.
+  unallocated-network:
+    title: Overlay never gets addresses
+    verdict_effect: none
+    requires: []
+    harm: cannot_serve
+    why: >-
+      Docker accepts an overlay with the VXLAN ID of another or, since 27.0, with an IPv6 subnet. Its tasks stay "New", and only
+      the leader's log says why.
+    fix: Remove the IPv6 subnet or the option `vxlanid_list`.
   placement-not-kept:
     title: Listed placement is not used
     verdict_effect: none

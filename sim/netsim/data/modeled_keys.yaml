@@ -53,7 +53,7 @@ rules:
       - 'services\.deploy\.restart_policy\.(?:condition|delay|max_attempts|window)='
       - 'services\.deploy\.(?:update|rollback)_config\.(?:parallelism|delay|failure_action|monitor|max_failure_ratio|order)='
       - 'networks\.(?:name|driver|external|external\.name|internal|attachable|ipam\.config\.subnet)='
-      - 'networks\.driver_opts\.(?:encrypted|com\.docker\.network\.driver\.mtu)='
+      - 'networks\.driver_opts\.(?:encrypted|dsr|com\.docker\.network\.driver\.(?:mtu|overlay\.vxlanid_list))='
       # Traefik labels that route requests, in the syntax of versions 2 and 3 and of version 1.
       - 'services\.(?:deploy\.)?labels\.traefik\.(?:enable|backend\.loadbalancer\.swarm|(?:docker|swarm)\.(?:network|lbswarm))='
       - 'services\.(?:deploy\.)?labels\.traefik\.(?:[\w-]+\.)?(?:port|backend|frontend\.(?:rule|entrypoints))='

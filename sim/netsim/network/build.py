@@ -29,6 +29,7 @@ from netsim.network.model.subnets import (
     ingress_network_name,
     report_subnet_overlaps,
 )
+from netsim.network.model.unallocated import report_unallocated_networks
 from netsim.network.path.reachability import update_cached_reachability
 from netsim.network.path.reachability_checks import check_reachability
 from netsim.network.path.udp_checks import check_datagram_sizes
@@ -154,6 +155,7 @@ def build_model(scenario: Scenario, *, audit: bool = False) -> Model:
         check_packet_sizes(model, problems)
     if not audit and not scenario.ignores_limits:
         report_subnet_overlaps(model, problems)
+        report_unallocated_networks(model, problems)
     problems.raise_if_any()
     return model
 

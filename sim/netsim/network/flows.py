@@ -145,6 +145,8 @@ def find_stops(model: Model, edge: AnyEdge, member: Member) -> Stops | None:
         return None
     entries = reach.entry_nodes
     backends = reach.candidates
+    if backends == (senders[0],) and member.target.name == source and reach.kind == "loopback":
+        backends = tuple(senders)  # Each task answers itself.
     if reach.external:
         backends = (OUTSIDE_ENDPOINT,) * len(backends)
     if model.outside.load_balancer.effective_algorithm == "first":

@@ -72,6 +72,11 @@ def _has_routing_mesh_port(model: Model) -> bool:
     return any(port.mode == "ingress" for port in model.ports)
 
 
+def _has_own_ingress_and_idle_node(model: Model) -> bool:
+    is_own = model.ingress_network in model.scenario.networks and _has_routing_mesh_port(model)
+    return is_own and len({task.node.name for task in model.tasks.values()}) < len(model.nodes)
+
+
 def _has_task_stops_behind_routing_mesh(model: Model) -> bool:
     stops = (op.verb in GRACEFUL_STOP_OPERATIONS for op in model.scenario.operations)
     return _has_routing_mesh_port(model) and any(stops)
@@ -174,6 +179,14 @@ USAGE_CHECK_BY_DOCKER_FEATURE: dict[str, Callable[[Model], bool]] = {
     "the mesh at the own node": _has_task_calling_mesh_on_own_node,
     "the mesh at localhost": lambda model: bool(list_localhost_mesh_workloads(model.scenario)),
     "encrypted overlays": lambda model: _count_encrypted_overlays(model) > 0,
+    "encrypted overlays on another port": lambda model: (
+        model.scenario.swarm.has_other_data_path_port and _count_encrypted_overlays(model) > 0
+    ),
+    "a recreated ingress network": _has_own_ingress_and_idle_node,
+    "no userland proxy": lambda model: (
+        not all(group.userland_proxy for group in model.scenario.nodes.values())
+    ),
+    "IPv6 subnets": lambda model: any(x.ipv6_subnet for x in model.scenario.networks.values()),
     "several encrypted overlays": lambda model: _count_encrypted_overlays(model) > 1,
     "user-defined bridges": _has_user_defined_bridge,
     "bridges on swarm nodes": lambda model: (

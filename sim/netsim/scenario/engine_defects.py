@@ -4,10 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from functools import cache
-from typing import Literal, NamedTuple
+from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from netsim.core.data_files import load_data_table
 from netsim.scenario.engine_versions import get_release_sort_key
+
+if TYPE_CHECKING:
+    from netsim.scenario.schema.root import Scenario
+
+#: Stands for the first fixed release, while there is none.
+UNRELEASED = "next"
 
 
 class EngineDefect(NamedTuple):
@@ -23,6 +29,8 @@ class EngineDefect(NamedTuple):
         source: The upstream commits and pull requests.
         drops: The traffic, such as "esp", that is lost between a node with an affected release and
             a node with another release. None if the bug does not depend on mixed releases.
+        on_other_port: Whether any affected node loses that traffic instead, if the data path port
+            is not the default.
         worsens_moves: Whether it can strike when tasks move to other nodes, and is not simulated.
     """
 
@@ -34,6 +42,7 @@ class EngineDefect(NamedTuple):
     severity: Literal["error", "warning", "note"]
     source: str
     drops: str | None = None
+    on_other_port: bool = False
     worsens_moves: bool = False
 
     def find_release_with_fix(self, release: str) -> str | None:
@@ -50,11 +59,22 @@ class EngineDefect(NamedTuple):
     def affects_swarm_with_releases(self, releases: Iterable[str]) -> bool:
         """Return whether the bug affects a swarm whose nodes run these Docker Engine releases.
 
-        A bug that drops traffic between different releases (`drops`) needs both an affected and an
+        A bug that drops traffic between different releases needs both an affected and an
         unaffected release. Any other bug needs only an affected one.
         """
         are_affected = {self.find_release_with_fix(release) is not None for release in releases}
-        return len(are_affected) == 2 if self.drops else True in are_affected
+        return len(are_affected) == 2 if self.needs_mixed_releases else True in are_affected
+
+    @property
+    def needs_mixed_releases(self) -> bool:
+        """Whether it strikes only between an affected and an unaffected release."""
+        return bool(self.drops) and not self.on_other_port
+
+    def drops_traffic_in(self, scenario: Scenario) -> bool:
+        """Return whether the nodes of a scenario lose the traffic that `drops` names."""
+        if not self.drops or (self.on_other_port and not scenario.swarm.has_other_data_path_port):
+            return False
+        return self.affects_swarm_with_releases(map(scenario.release, scenario.nodes))
 
 
 def find_safe_upgrade(current: str, minimum: str) -> str:

@@ -25,7 +25,7 @@ from netsim.core.grouping import group_by_key
 from netsim.core.harm_levels import HarmLevel
 from netsim.core.messages import Message, message
 from netsim.scenario.assumptions import Unknown
-from netsim.scenario.engine_defects import EngineDefect, load_engine_defects
+from netsim.scenario.engine_defects import UNRELEASED, EngineDefect, load_engine_defects
 from netsim.scenario.hazards import Hazard
 from netsim.scenario.yaml_tree import YamlNode
 
@@ -138,6 +138,7 @@ def load_finding_kinds() -> dict[str, FindingKind]:
 
 def _describe_engine_defect(defect: EngineDefect) -> FindingKind:
     ranges = "; ".join(f"from {first}, fixed in {fixed}" for first, fixed in defect.affected)
+    ranges = ranges.replace(f"fixed in {UNRELEASED}", "not fixed so far")
     why = f"In some Docker Engine releases ({ranges}), {defect.effect}."
     fix = f"Use a release with the fix. Source in moby/moby: {defect.source}."
     kind = FindingKind("known_issue", defect.title, why, fix, "none", defect.severity)

@@ -27,16 +27,14 @@ class InstanceTypeProperty(NamedTuple):
 def load_machine_catalog() -> dict[str, dict[str, InstanceTypeProperty]]:
     """Return the properties of each instance type, by its name.
 
-    Every type has `cores` and `rate`. Where they are known, it also has `cpu_model`, `memory`,
-    `baseline`, `credit`, `offloads`, `cpu_baseline`, `flow_rate`, `resolver_qps`, `price` and
-    `superseded_by`.
+    Every type has `cores` and `rate`. The head of the data file lists the other properties.
     """
     data = load_data_table("machines.yaml")
     return {
         name: {
             key: InstanceTypeProperty(value, data["sources"][source], confidence)
             for key, (value, source, confidence) in (
-                properties | data["providers"].get(name.partition("/")[0], {})
+                data["providers"].get(name.partition("/")[0], {}) | properties
             ).items()
         }
         for name, properties in data["machines"].items()
@@ -47,7 +45,7 @@ def apply_machine_defaults(group: dict[str, Any]) -> dict[str, Any]:
     """Fill in a node group's omitted settings from the instance type that `machine` names.
 
     Nothing is added if the instance type is unknown. Its price applies only if the group keeps its
-    cores and memory.
+    cores and memory. A `nic.rate` of the group's own holds for both directions.
     """
     name = group.get("machine")
     if not isinstance(name, str) or name not in load_machine_catalog():
@@ -62,7 +60,9 @@ def apply_machine_defaults(group: dict[str, Any]) -> dict[str, Any]:
         merged = select("price") | merged
     nic = group.get("nic")
     if isinstance(nic, dict | None):
-        nic_defaults = select("rate", "flow_rate", "offloads")
+        nic_defaults = select("rate", "flow_rate", "offloads", "mtu")
+        if "rate" not in (nic or {}):
+            nic_defaults |= select("inbound_rate")
         if burst := select("baseline", "credit"):
             nic_defaults["burst"] = burst
         merged["nic"] = nic_defaults | (nic or {})
@@ -70,6 +70,10 @@ def apply_machine_defaults(group: dict[str, Any]) -> dict[str, Any]:
     resolver = group.get("resolver")
     if limit and isinstance(resolver, dict | None):
         merged["resolver"] = {"qps": limit.value} | (resolver or {})
+    limits = select("idle_timeout", "connections", "internet_pps")
+    firewall = group.get("firewall")
+    if limits and isinstance(firewall, dict | None):
+        merged["firewall"] = limits | (firewall or {})
     return merged
 
 

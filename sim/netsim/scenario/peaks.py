@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import replace
 from typing import NamedTuple
 
 import numpy as np
 
 from netsim.core.arrays import Float64Array
+from netsim.core.data_files import load_data_table
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
@@ -16,6 +18,9 @@ from netsim.scenario.schema.root import Scenario
 #: absorb a burst, so it is only simulated as it is written.
 NEAR_PEAK_FRACTION = 0.8
 MIN_PEAK_PS = 2 * PS_PER_S
+#: The periods of `list_lasting_rates` start every half hour, for a profile of up to a month.
+STEPS_PER_PERIOD = 24
+MAX_PERIODS = 1488
 
 
 class Peak(NamedTuple):
@@ -87,6 +92,51 @@ def hold_peak(scenario: Scenario, peak: Peak) -> Scenario:
     """Return a copy whose workloads all start at once, and stay at their rates of a peak."""
     workloads = {}
     for name, load in scenario.workloads.items():
-        rate = load.rate and replace(load.rate, points=((0, peak.rates[name]),), speed=1)
+        rate = load.rate
+        if rate:
+            held_per_s = peak.rates[name]
+            shares = list_lasting_shares(scenario, name, held_per_s)
+            rate = replace(rate, points=((0, held_per_s),), speed=1, lasting_shares=shares)
         workloads[name] = load.model_copy(update={"start": 0, "rate": rate})
     return scenario.with_workloads(workloads)
+
+
+def list_lasting_shares(scenario: Scenario, workload: str, rps: float) -> tuple[float, ...]:
+    """Return a workload's `list_lasting_rates` as shares of a rate, or none if it is constant."""
+    rate = scenario.workloads[workload].rate
+    if rate is None or not rps or not (rate.points[1:] or rate.lasting_shares):
+        return ()
+    return tuple(each / rps for each in list_lasting_rates(scenario, workload))
+
+
+def list_lasting_rates(scenario: Scenario, workload: str) -> list[float]:
+    """Return a workload's mean rate in req/s in each period between two rotations of IPsec keys.
+
+    The periods start at even steps, and at the same times for all workloads with a profile. The
+    profiles are taken to repeat, so a short one has a single mean, like a constant rate.
+    """
+    rate = scenario.workloads[workload].rate
+    assert rate is not None
+    if not rate.points[1:]:
+        return [share * rate.peak_per_s for share in rate.lasting_shares or (1.0,)]
+    profiles = [load.rate for load in scenario.load.values() if load.rate]
+    end_ps = max(scenario.duration, *(each.points[-1][0] for each in profiles))
+    rotation_s = load_data_table("ipsec.yaml")["key_rotation_s"]["value"]
+    period_ps = rotation_s * PS_PER_S / max(each.speed for each in profiles)
+    if end_ps <= period_ps:
+        return [rate.compute_mean_per_s(end_ps)]
+    times_ps, rates = np.array(((0, rate.points[0][1]), *rate.points), float).T
+    times_ps = np.append(times_ps, end_ps)
+    rates = np.append(rates, rates[-1])
+    totals = np.append(0, np.cumsum(np.diff(times_ps) * (rates[1:] + rates[:-1]) / 2))
+
+    def integrate(until_ps: Float64Array) -> Float64Array:
+        turns, rest_ps = np.divmod(until_ps, end_ps)
+        last = np.searchsorted(times_ps, rest_ps, "right") - 1
+        mean = (rates[last] + np.interp(rest_ps, times_ps, rates)) / 2
+        return np.asarray(turns * totals[-1] + totals[last] + mean * (rest_ps - times_ps[last]))
+
+    count = min(MAX_PERIODS, math.ceil(STEPS_PER_PERIOD * end_ps / period_ps))
+    starts_ps = np.linspace(0, end_ps, count, endpoint=False)
+    means = (integrate(starts_ps + period_ps) - integrate(starts_ps)) / period_ps
+    return [float(each) for each in means]

@@ -86,7 +86,7 @@ def test_service_setting_is_listed_with_its_line(setting: str, code: str) -> Non
         ("volumes: {a: {driver: rexray/ebs}}", "network-volume"),
         ("networks: {a: {enable_ipv6: true}}", "ipv6"),
         ("networks: {a: {ipam: {config: [{subnet: 'fd00::/64'}]}}}", "ipv6"),
-        ("networks: {a: {driver_opts: {dsr: 'true'}}}", "other-setting"),
+        ("networks: {a: {driver_opts: {secure: 'true'}}}", "other-setting"),
         ("include: [other.yml]", "compose-feature"),
         ("models: {a: {model: b}}", "other-setting"),
     ],

@@ -104,4 +104,4 @@ def test_all_subnets_of_a_network_count(tmp_path):
         tmp_path, "hostname: a", f"networks: {{default: {{ipam: {{config: {subnets}}}}}}}"
     )
 
-    assert str(scenario.networks["default"].subnet).endswith("/23")
+    assert scenario.networks["default"].subnets == ("10.5.0.0/24", "10.7.0.0/24")

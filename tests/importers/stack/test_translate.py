@@ -146,7 +146,7 @@ def test_names_that_a_scenario_cannot_have_are_changed() -> None:
         ("attachable: true, driver: overlay", {"attachable": True}),
         ("external: true, driver: bridge", {}),
         ("ipam: {config: [{subnet: 'fd00::/64'}, {subnet: 10.2.0.0/30}]}",
-         {"subnet": "10.2.0.0/30"}),
+         {"subnet": "10.2.0.0/30", "ipv6_subnet": "fd00::/64"}),
         ("ipam: {config: [{subnet: 10.2.0.0/31}]}", {}),
     ],
 )  # fmt: skip

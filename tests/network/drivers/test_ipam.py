@@ -10,7 +10,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from netsim.network.drivers.ipam import AddressPool, address_to_int, int_to_address
+from netsim.network.drivers.ipam import (
+    AddressPool,
+    address_to_int,
+    int_to_address,
+    list_assignable_ranges,
+)
 
 RECORDING_PATH = Path(__file__).parents[2] / "data" / "swarm" / "addresses.jsonl"
 ROWS = [json.loads(line) for line in RECORDING_PATH.read_text().splitlines()][1:]
@@ -24,7 +29,9 @@ class AllocationReplay:
     """
 
     def __init__(self) -> None:
-        self.pool = AddressPool("10.50.0.0/28", [address_to_int("10.50.0.1")])
+        self.pool = AddressPool(
+            list_assignable_ranges(["10.50.0.0/28"], ()), [address_to_int("10.50.0.1")]
+        )
         self.tasks: Counter[str] = Counter()
         self.balancers: dict[str, int] = {}
 
@@ -107,7 +114,9 @@ def test_swarm_allocation_matches_the_recording() -> None:
 
 def test_local_allocation_takes_the_lowest_free_address() -> None:
     row = next(row for row in ROWS if row["what"] == "on_a_node")
-    pool = AddressPool("10.60.0.0/28", [address_to_int("10.60.0.1")], serial=False)
+    pool = AddressPool(
+        list_assignable_ranges(["10.60.0.0/28"], ()), [address_to_int("10.60.0.1")], serial=False
+    )
     first = [pool.allocate() for _ in row["first"]]
     assert [int_to_address(address) for address in first if address] == row["first"]
     pool.release(address_to_int(row["first"][0]))
@@ -121,7 +130,7 @@ def test_local_allocation_takes_the_lowest_free_address() -> None:
 @given(actions=st.lists(st.integers(0, 13), max_size=60), serial=st.booleans())
 def test_allocation_matches_a_reference_list(actions: list[int], *, serial: bool) -> None:
     """An action below 10 allocates an address, and any other action releases one."""
-    pool = AddressPool("10.1.2.0/29", serial=serial)
+    pool = AddressPool(list_assignable_ranges(["10.1.2.0/29"], ()), serial=serial)
     held = []
     last = address_to_int("10.1.2.0")
     every = list(range(address_to_int("10.1.2.1"), address_to_int("10.1.2.7")))
@@ -148,7 +157,10 @@ def test_allocate_many_equals_repeated_allocate(
     reserved: set[int], steps: list[tuple[int, int]], *, serial: bool
 ) -> None:
     taken = [address_to_int("10.50.0.0") + offset for offset in reserved]
-    batch, single = (AddressPool("10.50.0.0/28", taken, serial=serial) for _ in range(2))
+    batch, single = (
+        AddressPool(list_assignable_ranges(["10.50.0.0/28"], ()), taken, serial=serial)
+        for _ in range(2)
+    )
     for allocate_count, release_count in steps:
         expected = [single.allocate() for _ in range(allocate_count)]
         assert batch.allocate_many(allocate_count) == list(filter(None, expected))

@@ -8,6 +8,7 @@ from netsim.network.path.blockages import list_traffic_blockages
 from netsim.network.path.unreachable_tasks import list_unreachable_tasks
 from netsim.network.traffic import DropRule, TrafficKind
 from tests.network.limits.edges import build
+from tests.network.limits.helpers import find_limits
 
 #: The caller is on `edge-1`, and api has a task on each of the three nodes.
 SWARM = """nodes: {edge: {role: manager, %(edge)s}, back: {count: 2, %(back)s}}
@@ -113,3 +114,25 @@ def test_other_addresses_do_not_help_if_all_tasks_are_unreachable() -> None:
     (found,) = list_unreachable_tasks(build(text))
 
     assert (found.broken_paths, found.paths, found.assumes_new_connections) == (2, 2, False)
+
+
+@pytest.mark.parametrize(
+    ("engine", "port", "is_blocked"),
+    [
+        ("20.10", 7789, True),
+        ("24.0.2", 7789, True),
+        ("23.0.7", 7789, False),
+        ("20.10", 4789, False),
+    ],
+)
+def test_old_engines_encrypt_only_the_usual_port(engine, port, is_blocked):
+    text = f"""swarm: {{engine: "{engine}", data_path_port: {port}}}
+nodes: {{node: {{role: manager, count: 2}}}}
+networks: {{app: {{encrypted: true}}}}
+services:
+  web: {{replicas: 2, networks: [app], calls: [{{to: api}}]}}
+  api: {{replicas: 2, networks: [app]}}
+"""
+
+    assert len(find_limits(text, "engine_defect")) == is_blocked
+    assert len(find_limits(text, "unreachable-tasks")) == is_blocked

@@ -10,8 +10,10 @@ from netsim.analysis.capacity.bottlenecks.base import TrialMeasurements
 from netsim.analysis.capacity.bottlenecks.delays import split_latency_s
 from netsim.core.criteria import BUSY_UTILIZATION
 from netsim.core.messages import message
+from netsim.network.flows import get_node_name, list_flows
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.summary import Slowdown
+from netsim.scenario.schema.work import LOCALHOST
 
 #: A bond has room if one of its links is at most this busy.
 MAX_IDLE_LINK_UTILIZATION = 0.5
@@ -60,11 +62,19 @@ def _has_full_and_idle_link(record: RunRecord, links: Sequence[str]) -> bool:
 
 def explain_userland_proxy(trial: TrialMeasurements) -> Iterator[Slowdown]:
     """Yield each workload whose requests spend much of their time in docker-proxy."""
-    for name, load in trial.scenario.load.items():
-        if load.from_ not in trial.model.nodes:  # Only its connections to localhost are relayed.
-            continue
+    relayed = (each for each in list_flows(trial.model) if each.reachability.kind == "proxy")
+    flow_by_workload = {name: each for each in relayed for name in each.visits}
+    for name, flow in flow_by_workload.items():
         parts_s = split_latency_s(trial, name, "mean")
         share = parts_s["proxy"] / (sum(parts_s.values()) or 1)
         if share >= MIN_PROXY_SHARE:
-            text = message("slowdown.userland_proxy", workload=name, node=load.from_, share=share)
+            sender = flow.stops[0][0]
+            is_localhost = flow.member.target.node == LOCALHOST or sender in trial.model.nodes
+            text = message(
+                "slowdown.userland_proxy",
+                workload=name,
+                node=get_node_name(trial.model, sender),
+                share=share,
+                callee=None if is_localhost else flow.member.name,
+            )
             yield Slowdown.at(name, text)

@@ -30,7 +30,6 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_surviving_model
 from netsim.network.demand import Demand, compute_demand
 from netsim.network.demand.shift import PeakDemand
-from netsim.network.drivers.ipam import usable_address_count
 from netsim.network.limits.updates import (
     check_room_for_start_first_updates,
     explain_unhealthy_startup,
@@ -428,7 +427,7 @@ class Screener:
     @cached_property
     def _free_addresses(self) -> dict[str, int]:
         return {
-            name: usable_address_count(each.subnet) - each.requested_address_counts.get("", 0)
+            name: each.address_count - each.requested_address_counts.get("", 0)
             for name, each in self.model.networks.items()
             if each.subnet and each.driver.scope == "swarm"
         }

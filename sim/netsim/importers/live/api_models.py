@@ -24,9 +24,11 @@ from netsim.importers.live.service_specs import (
     list_attachments,
     parse_services_response,
 )
-from netsim.importers.stack.overlay_options import MTU_OPTION
+from netsim.importers.stack.overlay_options import DSR_OPTION, MTU_OPTION
+from netsim.scenario.ignore_rules import NETSIM_EXTENSION_KEY
 
 _SERVICE_NAME_LABEL = "com.docker.swarm.service.name"
+_KEPT_OPTIONS = ("encrypted", MTU_OPTION, DSR_OPTION)
 #: Ethernet, IPv4 and TCP (with timestamps) headers of one segment.
 ETHERNET_IP_TCP_HEADER_BYTES = 14 + 20 + 32
 
@@ -186,9 +188,11 @@ def parse_networks_response(
             "driver": item["Driver"] != "overlay" and f"{item['Driver']} (swarm scope)",
             "internal": item.get("Internal"),
             "attachable": item.get("Attachable"),
-            "driver_opts": {x: str(options[x]) for x in ("encrypted", MTU_OPTION) if x in options},
+            "driver_opts": {x: str(options[x]) for x in _KEPT_OPTIONS if x in options},
             "ipam": ranges and {"config": [{"subnet": each.get("Subnet")} for each in ranges]},
         }
+        if ip_ranges := [each["IPRange"] for each in ranges if each.get("IPRange")]:
+            settings[NETSIM_EXTENSION_KEY] = {"ip_ranges": ip_ranges}
         if item["Scope"] != "swarm":
             settings = {"external": True, "name": item["Name"]}
         networks[item["Id"]] = item["Name"], {key: x for key, x in settings.items() if x}

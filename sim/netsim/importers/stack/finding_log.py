@@ -14,6 +14,8 @@ from netsim.scenario.findings import (
 
 #: Code of a finding about a setting that `docker stack deploy` accepts but ignores.
 FINDING_IGNORED_SETTING = "ignored-setting"
+#: Code of a finding about a value that it accepts, but with which no task starts.
+FINDING_NO_TASK_STARTS = "no-task-starts"
 
 
 class FindingLog(list[Finding]):

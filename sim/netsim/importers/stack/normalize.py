@@ -16,11 +16,16 @@ from functools import partial
 from typing import Any
 
 from netsim.core.messages import message
-from netsim.importers.stack.finding_log import FINDING_IGNORED_SETTING, FindingLog
+from netsim.importers.stack.finding_log import (
+    FINDING_IGNORED_SETTING,
+    FINDING_NO_TASK_STARTS,
+    FindingLog,
+)
 from netsim.importers.stack.ports import parse_ports
 from netsim.importers.stack.scalars import format_scalar, parse_memory_bytes
 from netsim.scenario.file_scope import FileScope
 from netsim.scenario.problems import ScenarioError
+from netsim.scenario.schema.networks import MAX_PORT_NUMBER
 from netsim.scenario.text_files import read_text
 from netsim.scenario.yaml_tree import Scalar, YamlEntry, YamlNode
 
@@ -96,7 +101,9 @@ class ServiceSyntaxNormalizer:
         entries = []
         for item in get_list_items(node):
             if isinstance(item.value, dict):
-                entries.append(_normalize_children(item, {"published": _convert_digits_to_int}))
+                entry = _normalize_children(item, {"published": _convert_digits_to_int})
+                if self._check_port_numbers(entry):
+                    entries.append(entry)
                 continue
             ports = parse_ports(format_scalar(item.value))
             if isinstance(ports, str):
@@ -108,6 +115,21 @@ class ServiceSyntaxNormalizer:
                 )
             entries += [make_node(item, {"mode": "ingress", **x}) for x in ports.ports]
         return node.with_value(entries)
+
+    def _check_port_numbers(self, port: YamlNode) -> bool:
+        """Return whether a port in the long syntax can exist. Docker accepts any number there."""
+        for key, code in (
+            ("published", FINDING_NO_TASK_STARTS),
+            ("target", FINDING_IGNORED_SETTING),
+        ):
+            number = port.get_value(key)
+            if isinstance(number, int) and number > MAX_PORT_NUMBER:
+                detail = message(
+                    "stack.port_too_high", port=str(number), is_published=key == "published"
+                )
+                self.findings.add(code, port, detail, message("stack_fix.lower_port"))
+                return False
+        return True
 
     def _normalize_volumes(self, node: YamlNode) -> YamlNode:
         volumes = []

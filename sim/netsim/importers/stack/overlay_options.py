@@ -9,6 +9,8 @@ from __future__ import annotations
 from netsim.scenario.yaml_tree import YamlNode
 
 MTU_OPTION = "com.docker.network.driver.mtu"
+VNI_OPTION = "com.docker.network.driver.overlay.vxlanid_list"
+DSR_OPTION = "dsr"
 _VXLAN_BYTES = 50
 _ESP_BYTES = 26
 _ESP_ALIGNMENT_BYTES = 4

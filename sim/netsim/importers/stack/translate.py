@@ -7,10 +7,9 @@ settings that the Docker CLI accepts but the daemon rejects.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from ipaddress import IPv4Address, IPv4Network, collapse_addresses
 from typing import Any
 
 from pydantic import ValidationError
@@ -36,6 +35,11 @@ from netsim.importers.stack.names import (
     sanitize_name,
 )
 from netsim.importers.stack.needs import NeedFinder
+from netsim.importers.stack.network_settings import (
+    check_interface_name,
+    translate_driver_options,
+    translate_subnets,
+)
 from netsim.importers.stack.normalize import (
     get_list_items,
     get_mapping_entries,
@@ -43,7 +47,6 @@ from netsim.importers.stack.normalize import (
     make_node,
     normalize_key_value_pairs,
 )
-from netsim.importers.stack.overlay_options import MTU_OPTION, to_container_mtu_bytes
 from netsim.importers.stack.programs import (
     correct_role_of_namesake,
     identify_service,
@@ -239,6 +242,7 @@ class StackTranslator:
                 text = f'undefined network "{name}" at {service.name}'
                 fix = message("stack_fix.declare_network", network=name)
                 self.findings.add_docker_rejection(given.location, text, fix)
+            check_interface_name(service.name, given.value, self.findings)
             items = get_list_items(given.value.get_child("aliases"))
             aliases = [x.with_value(name_alias(x.value)) for x in items if isinstance(x.value, str)]
             settings = {"aliases": given.with_value(aliases)} if aliases else None
@@ -388,21 +392,8 @@ class StackTranslator:
             flag = node.get_child(key)
             if flag and flag.value is True:
                 yield key, flag.to_entry(flag.value)
-        options = get_mapping_entries(node.get_child("driver_opts"))
-        encrypted = options.get("encrypted")
-        mtu = options.get(MTU_OPTION)
-        if encrypted:
-            value = format_scalar(encrypted.value.value)
-            if value.lower() in ("false", "0", "no", "off"):
-                detail = message("stack.encrypted_false", network=name, value=value)
-                self.findings.add("encrypted-false", encrypted.value, detail)
-            yield "encrypted", encrypted.with_value(value=True)
-        if mtu and format_scalar(mtu.value.value).isdigit():
-            option_bytes = int(format_scalar(mtu.value.value))
-            yield "mtu", mtu.with_value(to_container_mtu_bytes(node, option_bytes))
-        given = [each for _, each in node.find_all("ipam", "config", "*", "subnet")]
-        if subnet := _combine_subnets(format_scalar(each.value) for each in given):
-            yield "subnet", given[0].to_entry(subnet)
+        yield from translate_driver_options(self.stack, name, node, self.findings)
+        yield from translate_subnets(node, is_external=self.stack.is_external("networks", name))
 
 
 def _locate(service: StackService, *path: str) -> YamlNode:
@@ -427,22 +418,6 @@ def _read_settings(node: YamlNode, keeps_zero: str = "") -> dict[str, YamlEntry]
         if value is not None and (value or key != "retries"):
             settings[key] = entry.with_value(value)
     return settings
-
-
-def _combine_subnets(texts: Iterable[str]) -> str | None:
-    """Return a network's IPv4 subnet. Docker fills several in turn, so their total stands in."""
-    subnets = []
-    for text in texts:
-        with suppress(ValueError):
-            subnets += [IPv4Network(text, strict=False)] if "/" in text else []
-    if not subnets:
-        return None
-    joined = list(collapse_addresses(subnets))
-    bits = sum(each.num_addresses for each in joined).bit_length() - 1
-    start = joined[0].network_address
-    if joined[1:]:  # Carrier-grade NAT has the addresses that the swarm's other networks lack.
-        start = IPv4Address(f"100.{64 + sum(start.packed) % 64}.0.0")
-    return str(IPv4Network((start, 32 - bits), strict=False)) if bits >= 2 else None
 
 
 def _read_sysctls(service: StackService) -> Iterator[tuple[str, Scalar]]:

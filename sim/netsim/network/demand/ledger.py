@@ -18,7 +18,7 @@ class ResourceDemand(NamedTuple):
         name: Its name as in a run's resources, such as `worker-1/cpu` or `web.1/workers`.
         kind: "cpu", "cpu_credits", "cpu_limit", "threads", "workers", "pool", "nic_tx", "switch",
             "rate_limit", "concurrency_limit", "conntrack", "snat_ports", "ephemeral_ports" or
-            "dns_queries".
+            another kind of `LOAD_LIMIT_RULES`.
         utilization: Demand divided by capacity. Above 1 means overload.
     """
 

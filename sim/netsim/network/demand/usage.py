@@ -13,11 +13,13 @@ from netsim.network.demand.ledger import Ledger, Resource
 from netsim.network.demand.times import ResponseTimes
 from netsim.network.devices import Nic
 from netsim.network.flows import Flow, iter_link_crossings, list_weights, share_by_node
+from netsim.network.limits.connections import peak_request_rate
 from netsim.network.limits.conntrack import LOAD_LIMIT_RULES
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.path.routes import build_link_specs_by_resource_name
 from netsim.network.path_builder import UDP_IP_HEADER_BYTES
 from netsim.scenario.fan_out import compute_rps_by_handler
+from netsim.scenario.peaks import list_lasting_shares
 from netsim.scenario.schema.load import ArrivalRate, WorkloadSpec
 from netsim.scenario.schema.work import CallSpec
 
@@ -196,12 +198,12 @@ class Usage(Ledger):
     def _add_connection_tables(self) -> None:
         factor = ASYMPTOTIC_LOAD_FACTOR if self.times.is_lower_bound else 1.0
         scenario = self.model.scenario
-        load = {
-            name: scenario.load[name].model_copy(
-                update={"rate": ArrivalRate("poisson", ((0, factor * rps),))}
-            )
-            for name, rps in self.rps_by_workload.items()
-        }
+        load = {}
+        for name, rps in self.rps_by_workload.items():
+            spec = scenario.load[name]
+            shares = list_lasting_shares(scenario, name, peak_request_rate(spec))
+            rate = ArrivalRate("poisson", ((0, factor * rps),), lasting_shares=shares)
+            load[name] = spec.model_copy(update={"rate": rate})
         model = replace(self.model, scenario=scenario.model_copy(update={"load": load}))
         for kind, rule in LOAD_LIMIT_RULES:
             for limit in rule(model):

@@ -56,7 +56,7 @@ class Nic:
         )
         if nic.burst is not None:
             link = replace(link, baseline_bps=nic.burst.baseline, credit_bytes=nic.burst.credit)
-        port = replace(link, buffer_bytes=port_buffer_bytes)
+        port = replace(link, rate_bps=nic.receive_rate_bps, buffer_bytes=port_buffer_bytes)
         if nic.qdisc == "fq_codel":
             return replace(link, has_fq_codel=True), port
         return replace(link, limit_skbs=FIFO_LIMIT_SKBS), port

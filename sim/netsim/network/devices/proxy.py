@@ -1,4 +1,4 @@
-"""docker-proxy, which relays connections to a published port from the node's loopback address."""
+"""docker-proxy, which relays connections to a published port from within its node."""
 
 from netsim.network.devices.base import Device
 

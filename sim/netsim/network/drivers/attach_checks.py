@@ -6,7 +6,7 @@ import math
 from collections.abc import Iterator
 from ipaddress import IPv4Address, IPv4Network
 
-from netsim.network.drivers.ipam import usable_address_range
+from netsim.network.drivers.ipam import list_assignable_ranges, usable_address_range
 from netsim.network.drivers.registry import (
     GWBRIDGE_NAME,
     PREDEFINED_NETWORKS,
@@ -28,6 +28,8 @@ def check_network_attachments(collector: ProblemCollector) -> None:
             if driver is None:
                 continue  # Unknown names are reported elsewhere.
             _check_attachable(collector, (*path, index), name, is_service=is_service)
+            if not is_service and driver.scope == "swarm":
+                _check_node_is_active(collector, (*path, index), str(path[1]), name)
             if not driver.has_addresses and len(networks) > 1:
                 _report_uncombinable_network(collector, (*path, index), name)
             if is_service and get_static_address(name) is not None:
@@ -75,6 +77,24 @@ def _check_attachable(
         collector.report(
             path, "NOT_ATTACHABLE", problem, f'set "attachable: true" on network "{name}"'
         )
+
+
+def _check_node_is_active(
+    collector: ProblemCollector, path: PathTuple, container: str, network: str
+) -> None:
+    """Report a container on a node that gets no tasks. Its attachment to an overlay is a task."""
+    scenario = collector.scenario
+    node = scenario.containers[container].node
+    for name, group in scenario.nodes.items():
+        is_member = node.rpartition("-")[0] == name
+        if is_member and scenario.has_swarm and group.availability != "active":
+            collector.report(
+                path,
+                "NOT_ATTACHABLE",
+                f'a container cannot join network "{network}" on node "{node}", whose availability '
+                f'is "{group.availability}"',
+                "run it on an active node",
+            )
 
 
 def _report_uncombinable_network(collector: ProblemCollector, path: PathTuple, name: str) -> None:
@@ -188,9 +208,11 @@ def _explain_invalid_address(
             f'a static address needs a configured subnet, but network "{name}" has none',
             'use a network that sets "subnet", or remove "ipv4_address"',
         )
-    subnet = IPv4Network(network.subnet)
-    gateway, last = map(IPv4Address, usable_address_range(subnet))
-    if gateway < address <= last:
+    subnets = list(map(IPv4Network, network.subnets))
+    subnet = next((each for each in subnets if address in each), subnets[0])
+    first, last = map(IPv4Address, usable_address_range(subnet))
+    gateway = IPv4Address(list_assignable_ranges([str(subnet)], network.ip_ranges)[0][0])
+    if first <= address <= last and address != gateway:
         return None
     reason = "is reserved in" if address in subnet else "is outside"
     return (

@@ -6,6 +6,7 @@ import copy
 from collections.abc import Iterable
 from functools import lru_cache
 from ipaddress import IPv4Network
+from itertools import pairwise
 from socket import inet_aton, inet_ntoa
 
 
@@ -35,14 +36,24 @@ def _cached_address_range(subnet: str) -> tuple[int, int]:
     return usable_address_range(IPv4Network(subnet))
 
 
-def usable_address_count(subnet: str) -> int:
-    """Return the number of host addresses in a subnet, including the gateway's address."""
-    first, last = _cached_address_range(subnet)
-    return max(0, last - first + 1)
+def list_assignable_ranges(
+    subnets: Iterable[str], ip_ranges: Iterable[str]
+) -> list[tuple[int, int]]:
+    """Return the first and last address that Docker assigns in each subnet, within its IP range."""
+    parts = list(map(IPv4Network, ip_ranges))
+    ranges = []
+    for subnet in subnets:
+        first, last = _cached_address_range(subnet)
+        for part in parts:
+            if part.subnet_of(IPv4Network(subnet)):
+                first = max(first, int(part.network_address))
+                last = min(last, int(part.broadcast_address))
+        ranges.append((first, last))
+    return ranges
 
 
 class AddressPool:
-    """An allocator for the host addresses of one subnet, represented as integers.
+    """An allocator for the host addresses of one network, represented as integers.
 
     Swarm networks allocate serially: the search starts after the last allocated address and wraps
     around, so a released address is reused last (`AllocSerialPrefix` and `getAvailableFromCurrent`
@@ -52,23 +63,33 @@ class AddressPool:
     Attributes:
         first: The lowest host address.
         last: The highest host address.
+        size: The number of host addresses.
         free_count: The number of addresses that are not allocated.
     """
 
-    def __init__(self, subnet: str, taken: Iterable[int] = (), *, serial: bool = True) -> None:
-        """Create an allocator for the addresses of `subnet`.
+    def __init__(
+        self, ranges: Iterable[tuple[int, int]], taken: Iterable[int] = (), *, serial: bool = True
+    ) -> None:
+        """Create an allocator that fills some ranges of addresses in ascending order.
 
         Args:
-            subnet: The subnet in CIDR notation.
+            ranges: The first and last address of each.
             taken: Addresses that are reserved from the start.
             serial: Allocate serially instead of taking the lowest free address.
         """
-        self.first, self.last = _cached_address_range(subnet)
+        ordered = sorted(ranges)
+        self.first = ordered[0][0]
+        self.last = ordered[-1][1]
+        self.size = sum(last - first + 1 for first, last in ordered)
+        self._gap_ends = {a[1] + 1: b[0] for a, b in pairwise(ordered) if a[1] + 1 < b[0]}
         self.next_candidate = self.first
         self.serial = serial
         self.taken = set(taken)
-        reserved_count = sum(self.first <= address <= self.last for address in self.taken)
-        self.free_count = self.last - self.first + 1 - reserved_count
+        self._ranges = ordered
+        self.free_count = self.size - sum(map(self._is_assignable, self.taken))
+
+    def _is_assignable(self, address: int) -> bool:
+        return any(first <= address <= last for first, last in self._ranges)
 
     def copy(self) -> AddressPool:
         """Return an independent pool with the same state."""
@@ -96,7 +117,7 @@ class AddressPool:
     def allocate_many(self, count: int) -> list[int]:
         """Allocate `count` addresses in the order of `allocate`, or fewer if the pool runs out."""
         block = range(self.next_candidate, self.next_candidate + count)
-        if block.stop > self.last + 1 or not self.taken.isdisjoint(block):
+        if self._gap_ends or block.stop > self.last + 1 or not self.taken.isdisjoint(block):
             return [address for _ in range(count) if (address := self.allocate()) is not None]
         self.taken.update(block)
         self.free_count -= count
@@ -108,8 +129,8 @@ class AddressPool:
 
         The result can lie beyond the end of the subnet.
         """
-        while address in self.taken:
-            address += 1
+        while address in self.taken or address in self._gap_ends:
+            address = self._gap_ends.get(address, address + 1)
         return address
 
     def release(self, address: int) -> None:
@@ -119,6 +140,8 @@ class AddressPool:
             KeyError: The address is not allocated.
         """
         self.taken.remove(address)
+        if not self._is_assignable(address):  # A static address can lie outside an IP range.
+            return
         self.free_count += 1
         if not self.serial:
             self.next_candidate = min(self.next_candidate, address)

@@ -8,6 +8,7 @@ VXLAN packets between nodes in IPsec ESP.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 
 from typing_extensions import override
@@ -21,7 +22,6 @@ from netsim.network.drivers.base import (
     MTU_OPTION,
     Driver,
     DriverProblem,
-    is_option_enabled,
     parse_mtu_option,
 )
 from netsim.scenario.problems import format_yaml_value, join_quoted
@@ -30,6 +30,7 @@ from netsim.scenario.schema.networks import NetworkSpec
 ENCAPSULATION_OPTION = "encapsulation"
 TUNNELS_BY_PROTOCOL = {"vxlan": VxlanTunnel(), "geneve": GeneveTunnel()}
 DIRECT_SERVER_RETURN_OPTION = "dsr"
+VNI_OPTION = "com.docker.network.driver.overlay.vxlanid_list"
 
 
 class OverlayDriver(Driver):
@@ -42,7 +43,7 @@ class OverlayDriver(Driver):
     has_load_balancer = True
     scenario_keys = frozenset({"encrypted", "attachable", "ingress"})
     options = frozenset(
-        {MTU_OPTION, ENCAPSULATION_OPTION, DIRECT_SERVER_RETURN_OPTION, "encrypted"}
+        {MTU_OPTION, ENCAPSULATION_OPTION, DIRECT_SERVER_RETURN_OPTION, VNI_OPTION, "encrypted"}
     )
 
     @override
@@ -55,11 +56,16 @@ class OverlayDriver(Driver):
                 f"unknown encapsulation {format_yaml_value(kind)}",
                 f"use {join_quoted(TUNNELS_BY_PROTOCOL, 'or')}",
             )
+        if not re.fullmatch(r"(\d{1,8}(,\d{1,8})*)?", str(network.options.get(VNI_OPTION, ""))):
+            problem = "the VXLAN IDs are not numbers, so no task starts on the network"
+            yield DriverProblem(
+                ("options", VNI_OPTION), "BAD_VALUE", problem, "write them as in 4097,4098"
+            )
         for key in ("internal", "attachable"):
             if network.ingress and getattr(network, key):
                 problem = f"an ingress network cannot be {key}"
                 yield DriverProblem((key,), "BAD_VALUE", problem, f'remove "{key}"')
-        if network.ingress and is_option_enabled(network, DIRECT_SERVER_RETURN_OPTION):
+        if network.ingress and has_direct_return(network):
             yield DriverProblem(
                 ("options", DIRECT_SERVER_RETURN_OPTION),
                 "BAD_VALUE",
@@ -105,8 +111,24 @@ class OverlayDriver(Driver):
 
     @override
     def vip_devices(self, network: NetworkSpec) -> Devices:
-        direct_return = is_option_enabled(network, DIRECT_SERVER_RETURN_OPTION)
-        return (*self.local_devices(network), Ipvs(direct_return=direct_return))
+        return (*self.local_devices(network), Ipvs(direct_return=has_direct_return(network)))
+
+
+def has_direct_return(network: NetworkSpec) -> bool:
+    """Return whether tasks reply past the load balancer. The option's value does not count."""
+    return DIRECT_SERVER_RETURN_OPTION in network.options
+
+
+def list_requested_vnis(network: NetworkSpec) -> list[int]:
+    """Return the VXLAN IDs that a network asks for. It uses one for each of its subnets."""
+    texts = str(network.options.get(VNI_OPTION, "")).split(",")
+    return [int(text) for text in texts if text.isdecimal()][: 1 + len(network.extra_subnets)]
+
+
+def without_encryption(network: NetworkSpec) -> NetworkSpec:
+    """Return a network's settings with IPsec turned off."""
+    options = {key: value for key, value in network.options.items() if key != "encrypted"}
+    return network.replace(encrypted=False, options=options)
 
 
 def is_encrypted(network: NetworkSpec) -> bool:

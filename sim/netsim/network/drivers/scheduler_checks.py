@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.network.drivers.base import is_option_enabled
-from netsim.network.drivers.overlay import DIRECT_SERVER_RETURN_OPTION
+from netsim.network.drivers.overlay import DIRECT_SERVER_RETURN_OPTION, has_direct_return
 from netsim.network.linux.ipvs.registry import SchedulerError, iter_scheduler_names
 from netsim.scenario.problems import PathTuple, suggest_valid_names
 from netsim.scenario.schema.ipvs import IPVS_SCHEDULERS
@@ -44,7 +43,7 @@ def _check_nftables(collector: ProblemCollector) -> None:
             text = "a swarm on nftables has no IPVS"
             collector.report(("services", name, "ipvs"), "UNSUPPORTED", text, help, of_key=True)
     for name, network in collector.scenario.networks.items():
-        if is_option_enabled(network, DIRECT_SERVER_RETURN_OPTION):
+        if has_direct_return(network):
             path = ("networks", name, "options", DIRECT_SERVER_RETURN_OPTION)
             text = "direct server return on nftables is not modeled"
             collector.report(path, "UNSUPPORTED", text, help, of_key=True)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from ipaddress import IPv4Network
+from itertools import combinations
 from typing import Any
 
 from netsim.network.drivers.attach_checks import check_network_attachments
@@ -14,7 +15,6 @@ from netsim.network.drivers.bridge import (
     get_bridge_gateway_mode,
 )
 from netsim.network.drivers.gateway import sort_networks_in_dns_search_order
-from netsim.network.drivers.overlay import DIRECT_SERVER_RETURN_OPTION
 from netsim.network.drivers.port_checks import check_published_ports
 from netsim.network.drivers.registry import (
     available_drivers,
@@ -30,14 +30,7 @@ from netsim.scenario.schema.networks import NetworkSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.validation.collector import ProblemCollector
 
-BOOLEAN_OPTIONS = {
-    INTER_CONTAINER_TRAFFIC_OPTION,
-    MASQUERADE_OPTION,
-    DIRECT_SERVER_RETURN_OPTION,
-    "encrypted",
-}
-#: Boolean options that Docker treats as true if they have no value.
-OPTIONS_TRUE_WITHOUT_VALUE = {DIRECT_SERVER_RETURN_OPTION, "encrypted"}
+BOOLEAN_OPTIONS = {INTER_CONTAINER_TRAFFIC_OPTION, MASQUERADE_OPTION}
 #: Docker's driver options that are network keys in a scenario, each with an example.
 SCENARIO_KEY_BY_DOCKER_OPTION = {
     "parent": "parent: eth0",
@@ -135,6 +128,7 @@ def _check_network(collector: ProblemCollector, name: str, network: NetworkSpec)
         collector.report((*path, "driver"), "BAD_VALUE", problem, 'set "driver: overlay"')
     if network.subnet is not None:
         _check_subnet_size(collector, name, IPv4Network(network.subnet))
+    _check_further_subnets(collector, name, network)
     for rejected in driver.validate(network):
         collector.report((*path, *rejected.key), rejected.code, rejected.message, rejected.help)
 
@@ -158,12 +152,10 @@ def _check_driver_options(
                 'set either "mtu" (the MTU inside containers) or the option (on an overlay, the '
                 "MTU between nodes), not both",
             )
-        if key == MTU_OPTION and not 576 <= (parse_mtu_option(network) or 0) <= 65_535:
+        mtu_bytes = parse_mtu_option(network)
+        if key == MTU_OPTION and mtu_bytes != 0 and not 576 <= (mtu_bytes or 0) <= 65_535:
             collector.report_mismatch(path, "BAD_VALUE", "an MTU from 576 to 65535 bytes", value)
-        is_boolean = str(value).lower() in ("true", "false", "1", "0")
-        if key in BOOLEAN_OPTIONS and not (
-            is_boolean or (key in OPTIONS_TRUE_WITHOUT_VALUE and value == "")
-        ):
+        if key in BOOLEAN_OPTIONS and str(value).lower() not in ("true", "false", "1", "0"):
             collector.report_mismatch(path, "BAD_VALUE", "true or false", value)
 
 
@@ -182,6 +174,27 @@ def _check_subnet_size(collector: ProblemCollector, name: str, subnet: IPv4Netwo
         path = ("networks", name, "subnet")
         help = 'use at least 4 addresses (a /30); a /31 needs "swarm.engine" 23.0 or later'
         collector.report(path, "BAD_SUBNET", f"subnet {subnet} is too small", help)
+
+
+def _check_further_subnets(collector: ProblemCollector, name: str, network: NetworkSpec) -> None:
+    path = ("networks", name)
+    if network.extra_subnets and not (network.subnet and network.driver == "overlay"):
+        problem = '"extra_subnets" needs an overlay network with a "subnet"'
+        collector.report((*path, "extra_subnets"), "BAD_SUBNET", problem, 'use "subnet" instead')
+    subnets = list(map(IPv4Network, network.subnets))
+    for first, second in combinations(subnets, 2):
+        if first.overlaps(second):
+            problem = f"the subnets {first} and {second} overlap"
+            collector.report((*path, "extra_subnets"), "BAD_SUBNET", problem, "remove one of them")
+    for index, text in enumerate(network.ip_ranges):
+        part = IPv4Network(text)
+        subnet = next((each for each in subnets if part.subnet_of(each)), None)
+        if subnet is None or part.num_addresses == 1:
+            problem = f"the IP range {part} needs two or more addresses in a subnet of its own"
+            help = 'set "subnet" to a range that contains it'
+            collector.report((*path, "ip_ranges", index), "BAD_SUBNET", problem, help)
+        else:
+            subnets.remove(subnet)
 
 
 def _check_only_one_ingress_network(collector: ProblemCollector) -> None:

@@ -20,7 +20,9 @@ from netsim.network.limits import (  # noqa: F401 (importing a module registers 
     dns,
     dockerd,
     egress,
+    firewalls,
     hypervisors,
+    ipsec,
     managers,
     max_connections,
     memory,
@@ -34,6 +36,7 @@ from netsim.network.limits import (  # noqa: F401 (importing a module registers 
     racks,
     restart_policies,
     single_points,
+    split_subnets,
     updates,
     zones,
 )

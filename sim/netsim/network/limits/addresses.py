@@ -6,7 +6,6 @@ from collections.abc import Iterator
 
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
-from netsim.network.drivers.ipam import usable_address_count
 from netsim.network.limits.base import Limit, limit_rule, make_limit, scenario_key_path_of_network
 from netsim.network.model.entities import (
     DeployedNetwork,
@@ -17,6 +16,7 @@ from netsim.network.model.entities import (
 from netsim.network.model.fabric import find_nodes_lost_to
 from netsim.network.model.subnets import list_subnet_overlaps
 from netsim.network.model.swarm_constants import load_swarm_constants
+from netsim.network.model.unallocated import list_unallocated_networks
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.services import ServiceSpec
 
@@ -41,7 +41,7 @@ def check_subnet_address_usage(model: Model) -> Iterator[Limit]:
             "addresses",
             where,
             used,
-            usable_address_count(deployed_network.subnet),
+            deployed_network.address_count,
             ("networks", deployed_network.name, "subnet")
             if network is not None and network.subnet
             else scenario_key_path_of_network(model, deployed_network.name),
@@ -50,7 +50,7 @@ def check_subnet_address_usage(model: Model) -> Iterator[Limit]:
                 network=deployed_network.name,
                 node=node,
                 used=used,
-                max=usable_address_count(deployed_network.subnet),
+                max=deployed_network.address_count,
                 vips=deployed_network.requested_vip_count,
                 load_balancers=deployed_network.requested_load_balancer_count,
             ),
@@ -77,6 +77,15 @@ def check_subnet_overlaps(model: Model) -> Iterator[Limit]:
 
 
 @limit_rule
+def check_unallocated_networks(model: Model) -> Iterator[Limit]:
+    """Find the overlays to which the managers never give addresses."""
+    for network, key_path, value, other in list_unallocated_networks(model):
+        detail = message("limit.unallocated_network", network=network, value=value, other=other)
+        fix = message("limit.fix_unallocated_network", network=network, other=other)
+        yield make_limit("unallocated-network", network, 1, 0, key_path, detail, fix, is_hard=True)
+
+
+@limit_rule
 def check_free_addresses_during_updates(model: Model) -> Iterator[Limit]:
     """Check that each subnet has enough IP addresses for a start-first rolling update.
 
@@ -97,13 +106,13 @@ def check_free_addresses_during_updates(model: Model) -> Iterator[Limit]:
                 "addresses.update",
                 deployed_network.name,
                 used,
-                usable_address_count(deployed_network.subnet),
+                deployed_network.address_count,
                 ("services", next(iter(extra)), "update_config"),
                 message(
                     "limit.addresses_update",
                     network=deployed_network.name,
                     used=used,
-                    max=usable_address_count(deployed_network.subnet),
+                    max=deployed_network.address_count,
                     services=list(extra),
                 ),
                 suggest_subnet(model, deployed_network, used),
@@ -149,20 +158,20 @@ def check_free_addresses_after_scaling(model: Model) -> Iterator[Limit]:
                 "addresses.scale",
                 deployed_network.name,
                 used,
-                usable_address_count(deployed_network.subnet),
+                deployed_network.address_count,
                 _scenario_key_path_of_scaling(model, services[0]),
                 message(
                     "limit.addresses_scale",
                     network=deployed_network.name,
                     used=used,
-                    max=usable_address_count(deployed_network.subnet),
+                    max=deployed_network.address_count,
                     services=services,
                     extra_tasks=tasks,
                     extra_load_balancers=balancers,
                 ),
                 suggest_subnet(model, deployed_network, used),
                 is_hard=deployed_network.requested_address_counts.get("", 0) + scheduled
-                > usable_address_count(deployed_network.subnet),
+                > deployed_network.address_count,
                 allows_start=True,
             )
 
@@ -191,13 +200,13 @@ def check_free_addresses_after_faults(model: Model) -> Iterator[Limit]:
                 "addresses.lost",
                 deployed_network.name,
                 used,
-                usable_address_count(deployed_network.subnet),
+                deployed_network.address_count,
                 ("faults", next(iter(fault_by_node.values()))),
                 message(
                     "limit.addresses_node_down",
                     network=deployed_network.name,
                     used=used,
-                    max=usable_address_count(deployed_network.subnet),
+                    max=deployed_network.address_count,
                     nodes=list(fault_by_node),
                     extra_tasks=extra,
                 ),
@@ -214,9 +223,13 @@ def suggest_subnet(
 
     Returns None if the current subnet is large enough.
     """
-    if address_count <= usable_address_count(deployed_network.subnet):
+    if address_count <= deployed_network.address_count:
         return None
     prefix_length = 32 - (address_count + 1).bit_length()
+    if deployed_network.spec.ip_ranges:
+        return message(
+            "limit.fix_ip_range", network=deployed_network.name, prefix_length=prefix_length
+        )
     if deployed_network.name in model.scenario.networks:
         return message(
             "limit.fix_subnet", network=deployed_network.name, prefix_length=prefix_length

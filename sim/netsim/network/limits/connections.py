@@ -206,12 +206,16 @@ def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
     """
     for demand in estimate_connection_usage(model):
         flow = demand.flow
-        # A client has the whole range of ports for each destination address.
-        range_count = demand.client_count * (flow.address_count if flow else 1)
-        keep_alive = estimate_held_connections(model, demand) / range_count
-        kernel = get_client_kernel(model, demand.source)
         # With docker-proxy, the limit is that of its own connection, which is not on loopback.
         kind = flow.reachability.kind if flow else ""
+        sender = (
+            get_node_name(model, flow.stops[0][0]) if flow and kind == "proxy" else demand.source
+        )
+        # A client has the whole range of ports for each destination address.
+        clients = 1 if kind == "proxy" else demand.client_count
+        range_count = clients * (flow.address_count if flow else 1)
+        keep_alive = estimate_held_connections(model, demand) / range_count
+        kernel = get_client_kernel(model, sender)
         is_reused = reuses_time_wait_ports(kernel, is_loopback=kind == "loopback")
         hold_ps = load_conntrack_timeouts_ps()[
             "time_wait_reuse" if is_reused else "client_time_wait"
@@ -230,7 +234,7 @@ def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
             waiting = demand.new_connections_per_s * open_s / range_count
         used = round(closed * share + keep_alive + waiting)
         is_pooled = keep_alive > closed
-        owner = f"docker-proxy on {demand.source}" if kind == "proxy" else demand.source
+        owner = f"docker-proxy on {sender}" if kind == "proxy" else sender
         fix = message("limit.fix_proxy_ports") if kind == "proxy" else None
         limit = make_limit(
             "client-ports",
@@ -240,7 +244,7 @@ def check_ephemeral_port_exhaustion(model: Model) -> Iterator[Limit]:
             demand.key_path,
             message(
                 "limit.client_ports",
-                source=demand.source,
+                source=sender,
                 is_docker_proxy=kind == "proxy",
                 destination=str(demand.member.target),
                 used=used,

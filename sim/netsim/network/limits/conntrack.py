@@ -17,7 +17,7 @@ from typing import NamedTuple
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.flows import find_stops, get_node_name, share_by_node
-from netsim.network.limits import dns, egress
+from netsim.network.limits import dns, egress, firewalls, ipsec
 from netsim.network.limits.alignment import reuses_tracked_ports
 from netsim.network.limits.base import Limit, limit_rule, make_limit
 from netsim.network.limits.connection_usage import ConnectionUsageEstimate
@@ -266,6 +266,9 @@ LOAD_LIMIT_RULES = (
     ("ephemeral_ports", check_ephemeral_port_exhaustion),
     ("gateway_ports", egress.check_gateway_ports),
     ("external_rate", egress.check_external_rate_limits),
+    ("firewall_connections", firewalls.check_firewall_connections),
+    ("firewall_packets", firewalls.check_internet_packet_rate),
+    ("ipsec_packets", ipsec.check_sequence_numbers),
 )
 
 

@@ -82,28 +82,34 @@ def iter_gateway_limits(model: Model) -> Iterator[tuple[str, Limit]]:
 @limit_rule
 def check_gateway_idle_timeout(model: Model) -> Iterator[Limit]:
     """Compare the mean silence on a connection with the NAT gateway's idle timeout."""
-    scenario = model.scenario
-    gateway = scenario.outside.nat_gateway
+    gateway = model.scenario.outside.nat_gateway
     if gateway is None or gateway.idle_timeout is None:
         return
     for flow, demand, name in iter_internet_pools(model):
-        policy = flow.client.connection
         task = model.tasks.get(flow.stops[0][0])
-        rps = demand.on_demand[1] if demand.on_demand else _compute_peak_rps(model, flow)
-        if not rps or (task and task.sends_keepalive_within(gateway.idle_timeout)):
+        idle_s = estimate_silence_s(model, flow, demand)
+        if idle_s is None or (task and task.sends_keepalive_within(gateway.idle_timeout)):
             continue
-        in_turn = estimate_held_connections(model, demand)
-        if policy.order == "lifo":
-            in_turn = min(in_turn, demand.client_count)
-        pause_ps = min([in_turn / rps * PS_PER_S, *filter(None, (policy.idle, policy.max_age))])
-        wait_ps = scenario.external.get(name, ExternalSpec.defaults()).response_time.mean
-        probe_ps = policy.keepalive.interval if policy.keepalive else math.inf
-        idle_s = round(min(max(pause_ps, wait_ps), probe_ps) / PS_PER_S, 1)
         where = f"{flow.source} -> {name}"
         max_s = gateway.idle_timeout / PS_PER_S
         detail = message("limit.gateway_idle", path=where, idle_s=idle_s, timeout_s=max_s)
         fix = message("limit.fix_gateway_idle")
         yield make_limit("gateway-idle", where, idle_s, max_s, flow.key_path, detail, fix)
+
+
+def estimate_silence_s(model: Model, flow: Flow, demand: ConnectionUsageEstimate) -> float | None:
+    """Return the mean silence on a connection to an external host, or None without requests."""
+    policy = flow.client.connection
+    rps = demand.on_demand[1] if demand.on_demand else _compute_peak_rps(model, flow)
+    if not rps:
+        return None
+    in_turn = estimate_held_connections(model, demand)
+    if policy.order == "lifo":
+        in_turn = min(in_turn, demand.client_count)
+    pause_ps = min([in_turn / rps * PS_PER_S, *filter(None, (policy.idle, policy.max_age))])
+    spec = model.scenario.external.get(demand.member.name, ExternalSpec.defaults())
+    probe_ps = policy.keepalive.interval if policy.keepalive else math.inf
+    return round(min(max(pause_ps, spec.response_time.mean), probe_ps) / PS_PER_S, 1)
 
 
 def _compute_peak_rps(model: Model, flow: Flow) -> float:

@@ -7,7 +7,6 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from netsim.core.messages import message
-from netsim.network.drivers.ipam import usable_address_count
 from netsim.network.limits.addresses import is_rescheduled_on_node_failure, suggest_subnet
 from netsim.network.limits.base import Limit, limit_rule, make_limit, scenario_key_path_of_network
 from netsim.network.model.entities import Model, SwarmNode, Task, count_tasks_by_network_and_node
@@ -80,7 +79,7 @@ def check_addresses_after_node_loss(model: Model) -> Iterator[Limit]:
             continue
         node, extra = counts[deployed_network.name].most_common(1)[0]
         used = deployed_network.requested_address_counts.get("", 0) + extra
-        maximum = usable_address_count(deployed_network.subnet)
+        maximum = deployed_network.address_count
         if used - extra <= maximum < used:
             yield make_limit(
                 "single-point.addresses",

@@ -15,7 +15,6 @@ from netsim.network.drivers.ipam import (
     AddressPool,
     address_to_int,
     int_to_address,
-    usable_address_count,
 )
 from netsim.network.model.entities import (
     GWBRIDGE_NAME,
@@ -31,11 +30,10 @@ from netsim.scenario.schema.services import ServiceSpec
 def create_address_pool(
     deployed_network: DeployedNetwork, static_addresses: Iterable[str] = ()
 ) -> AddressPool:
-    """Create a pool for a network's subnet, with the gateway and static addresses reserved."""
-    taken = {address_to_int(deployed_network.gateway), *map(address_to_int, static_addresses)}
-    return AddressPool(
-        deployed_network.subnet, taken, serial=deployed_network.driver.scope == "swarm"
-    )
+    """Create a pool for a network's subnets, with the gateways and static addresses reserved."""
+    ranges = deployed_network.address_ranges
+    taken = {*(first for first, _ in ranges), *map(address_to_int, static_addresses)}
+    return AddressPool(ranges, taken, serial=deployed_network.driver.scope == "swarm")
 
 
 class _SubnetAllocator:
@@ -54,8 +52,8 @@ class _SubnetAllocator:
         }
         self.pool = create_address_pool(deployed_network, self.static_addresses.values())
         deployed_network.pools[node] = self.pool
-        # The gateway has an address too.
-        deployed_network.requested_address_counts[node] = 1 + len(self.static_addresses)
+        # The gateways have addresses too.
+        deployed_network.requested_address_counts[node] = self.pool.size - self.pool.free_count
 
     def allocate(self, count: int) -> list[str | None]:
         """Return the next `count` addresses, padded with None if the subnet runs out."""
@@ -112,16 +110,22 @@ class AddressAssigner:
             needed = deployed_network.requested_address_counts[node]
             # The network and broadcast addresses cannot be assigned.
             prefix = 32 - (needed + 1).bit_length()
+            help = (
+                f'set "subnet" to a /{prefix} ({2 ** (32 - prefix) - 2} addresses) or a larger one'
+            )
+            part = f"subnet {' + '.join(deployed_network.subnets)}"
+            if ip_ranges := deployed_network.spec.ip_ranges:
+                part = f"IP range {' + '.join(ip_ranges)}"
+                help = f'enlarge "ip_ranges" to a /{prefix}, or remove it'
+            elif not is_declared:
+                help = f'set "swarm.default_addr_pool_mask_length" to {prefix} or less'
             problems.report(
                 ("networks", name) if is_declared else ("swarm", "default_addr_pool_mask_length"),
                 "SUBNET_FULL",
                 f'network "{name}" needs {needed} IP addresses'
                 + (node and f' on node "{node}"')
-                + f", but its subnet {deployed_network.subnet} has only "
-                f"{usable_address_count(deployed_network.subnet)}",
-                f'set "subnet" to a /{prefix} ({2 ** (32 - prefix) - 2} addresses) or a larger one'
-                if is_declared
-                else f'set "swarm.default_addr_pool_mask_length" to {prefix} or less',
+                + f", but its {part} has only {deployed_network.address_count}",
+                help,
             )
 
     def _assign_from_per_node_subnets(

@@ -13,7 +13,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.devices import Bridge
 from netsim.network.devices.switch import Switch
 from netsim.network.drivers.base import Driver
-from netsim.network.drivers.ipam import AddressPool
+from netsim.network.drivers.ipam import AddressPool, list_assignable_ranges
 from netsim.network.drivers.registry import (
     DEFAULT_BRIDGE_NAME,
     GWBRIDGE_NAME,
@@ -136,7 +136,7 @@ class DeployedNetwork:
     Attributes:
         name: The name of the network.
         spec: Its settings, from the scenario or from Docker's defaults.
-        subnet: Its subnet in CIDR notation. Empty for the host and none networks.
+        subnet: Its first subnet in CIDR notation. Empty for the host and none networks.
         gateway: The gateway address. Empty if the subnet is.
         vips: The virtual IP of each service.
         load_balancer_ips: The address of each node's load-balancer sandbox.
@@ -163,6 +163,21 @@ class DeployedNetwork:
     def __post_init__(self) -> None:
         """Look up the network's driver by the name in its settings."""
         self.driver = get_network_driver(self.name, self.spec)
+
+    @property
+    def subnets(self) -> tuple[str, ...]:
+        """All its subnets, starting with `subnet`."""
+        return (self.subnet, *self.spec.extra_subnets) if self.subnet else ()
+
+    @property
+    def address_ranges(self) -> list[tuple[int, int]]:
+        """The first and last assignable address of each subnet. The first is its gateway."""
+        return list_assignable_ranges(self.subnets, self.spec.ip_ranges)
+
+    @property
+    def address_count(self) -> int:
+        """The number of addresses that Docker can assign, including the gateways."""
+        return sum(last - first + 1 for first, last in self.address_ranges)
 
     @property
     def traffic_kind(self) -> int:

@@ -9,12 +9,13 @@ refuses any network that overlaps another on its node, including an overlay that
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
+from dataclasses import replace
 from ipaddress import IPv4Network, collapse_addresses
 from itertools import chain, combinations
 from typing import NamedTuple
 
 from netsim.network.drivers.bridge import remove_unsupported_gateway_mode
-from netsim.network.drivers.ipam import int_to_address, usable_address_range
+from netsim.network.drivers.ipam import int_to_address
 from netsim.network.drivers.registry import PREDEFINED_NETWORKS
 from netsim.network.model.entities import (
     DEFAULT_BRIDGE_NAME,
@@ -100,10 +101,10 @@ class _SubnetAllocator:
             self._report_empty_pool(network)
             return
         network.subnet = str(subnet)
-        network.gateway = int_to_address(usable_address_range(subnet)[0])
-        self._taken_by_scope[scope].add(subnet)
+        network.gateway = int_to_address(network.address_ranges[0][0])
+        self._taken_by_scope[scope].update(map(IPv4Network, network.subnets))
         if network.spec.ingress:  # Every node joins it at once.
-            self._taken_by_scope["node"].add(subnet)
+            self._taken_by_scope["node"].update(map(IPv4Network, network.subnets))
 
     def release(self, network: DeployedNetwork) -> None:
         """Free the subnet of a network that is removed."""
@@ -151,7 +152,7 @@ def find_free_subnet(
     networks: Mapping[str, DeployedNetwork], prefix_length: int, avoid: Iterable[str] = ()
 ) -> str | None:
     """Return a private subnet that overlaps neither the networks nor `avoid`, if there is one."""
-    used = chain((network.subnet for network in networks.values() if network.subnet), avoid)
+    used = chain((each for network in networks.values() for each in network.subnets), avoid)
     candidates = (each for pool in _SUGGESTED_RANGES for each in _split([pool], prefix_length))
     subnet = _find_unused(candidates, set(map(IPv4Network, used)))
     return None if subnet is None else str(subnet)
@@ -175,14 +176,17 @@ class SubnetOverlap(NamedTuple):
 
 def list_subnet_overlaps(model: Model) -> list[SubnetOverlap]:
     """Return one overlap for each network that Docker does not create or cannot run tasks on."""
-    subnets = {name: IPv4Network(x.subnet) for name, x in model.networks.items() if x.subnet}
+    subnets = {
+        (name, x): IPv4Network(x) for name, each in model.networks.items() for x in each.subnets
+    }
     ranges = {k: (int(x.network_address), int(x.broadcast_address)) for k, x in subnets.items()}
     overlaps: dict[str, SubnetOverlap] = {}
     suggested: dict[PathTuple, str | None] = {}
     for first, second in combinations(subnets, 2):
         if ranges[first][0] > ranges[second][1] or ranges[second][0] > ranges[first][1]:
             continue
-        network, other = _order_refused_first(model.networks[first], model.networks[second])
+        ends = (replace(model.networks[name], subnet=subnet) for name, subnet in (first, second))
+        network, other = _order_refused_first(*ends)
         if network.name in overlaps or not _is_refused(model, network, other):
             continue
         path, prefix_length = _choose_key_to_change(model.scenario, network, other)
@@ -226,7 +230,8 @@ def _choose_key_to_change(
     """Return the key that causes an overlap, and the prefix length that its new value needs."""
     for each in (network, other):
         if each.name in scenario.networks and each.spec.subnet:
-            return ("networks", each.name, "subnet"), IPv4Network(each.subnet).prefixlen
+            key = "subnet" if each.subnet == each.spec.subnet else "extra_subnets"
+            return ("networks", each.name, key), IPv4Network(each.subnet).prefixlen
     # A pool of this size has room for 256 subnets.
     return _ADDRESS_POOL_PATH, max(9, scenario.swarm.default_addr_pool_mask_length - 8)
 

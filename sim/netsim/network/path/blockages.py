@@ -155,7 +155,7 @@ def _find_incompatible_engine_releases(model: Model) -> Iterator[Blockage]:
     """Yield each known defect that drops traffic between the nodes' Docker Engine releases."""
     releases = {group: model.scenario.release(group) for group in model.scenario.nodes}
     for defect in load_engine_defects():
-        if defect.drops is None or not defect.affects_swarm_with_releases(releases.values()):
+        if defect.drops is None or not defect.drops_traffic_in(model.scenario):
             continue
         fixes = {
             group: fixed
@@ -166,21 +166,26 @@ def _find_incompatible_engine_releases(model: Model) -> Iterator[Blockage]:
         affected = frozenset(node.index for node in model.nodes.values() if node.group in fixes)
         traffic = TRAFFIC_BY_FIREWALL_RULE[defect.drops]
         networks = list_networks_by_traffic_kind(model, traffic)
-        text = message(
-            "docker_release.mixed",
-            affected=sort_releases({releases[group] for group in fixes}),
-            others=sort_releases(others),
-            networks=networks,
-        )
+        old = sort_releases({releases[group] for group in fixes})
+        peers = frozenset(range(len(model.nodes)))
+        if defect.on_other_port:
+            port = model.scenario.swarm.data_path_port
+            text = message("docker_release.other_port", affected=old, port=port, networks=networks)
+        else:
+            new = sort_releases(others)
+            text = message("docker_release.mixed", affected=old, others=new, networks=networks)
+            peers -= affected
         target = max((*fixes.values(), *others), key=get_release_sort_key)
         values: dict[PathTuple, str] = {("nodes", group, "engine"): target for group in releases}
-        rule = DropRule(traffic, affected, frozenset(range(len(model.nodes))) - affected)
+        rule = DropRule(traffic, affected, peers)
         yield Blockage(
             Cause(code=CauseCode.ENGINE_DEFECT, where=next(iter(fixes)), message=text),
-            ("nodes", next(iter(fixes)), "engine"),
+            ("swarm", "data_path_port")
+            if defect.on_other_port
+            else ("nodes", next(iter(fixes)), "engine"),
             [Repair(message("docker_release.same_release", release=target), values)],
             rule.in_both_directions(),
-            is_in_use=bool(networks),
+            is_in_use=bool(networks) and len(model.nodes) > 1,
         )
 
 

@@ -84,7 +84,7 @@ def judge_open_connections(model: Model, src: str, target: Target, old: Reachabi
     if old.network not in (HOST_NETWORK_NAME, server.gateway_network):
         return PathState.CLOSED  # The port has moved with the default route.
     # Connections to the own node meet the rules of the bridge on which they now arrive.
-    keeps_network = src in model.containers and old.kind != "own"
+    keeps_network = src in model.containers and old.kind not in ("own", "proxy")
     now = find_path(model, src, target, old.source_network if keeps_network else None)
     return PathState.SILENT if now is None or now.failure else PathState.OPEN
 

@@ -103,20 +103,35 @@ def find_hairpin_obstacle(
 ) -> Obstacle | None:
     """Return what stops a container's connections to a port that its own node publishes.
 
-    docker-proxy normally answers these. It is bypassed if the source's bridge turns masquerading
-    off, and the translated packet must then be forwarded from one bridge to the other.
+    Unless docker-proxy answers, the translated packet must be forwarded to the port's bridge.
     """
-    group = source.node.group
-    has_proxy = model.scenario.nodes[group].userland_proxy
+    if is_hairpin_relayed(model, source, source_network, port_network):
+        return None
+    release = model.scenario.release(source.node.group)
     if source_network == port_network:
         spec = model.networks[port_network].spec
         is_isolated = model.networks[port_network].driver.isolation_reason(spec, same_node=True)
-        if is_isolated and not has_proxy:
+        if is_isolated and not get_engine_behavior_value("hairpins_without_icc", release):
             return Obstacle(Rule.ISOLATED_CONTAINERS, port_network)
         return None
-    source_spec = model.networks[source_network].spec
-    if has_proxy and is_option_enabled(source_spec, MASQUERADE_OPTION, default=True):
-        return None
-    if get_engine_behavior_value("isolates_published_ports", model.scenario.release(group)):
+    if get_engine_behavior_value("isolates_published_ports", release):
         return Obstacle(Rule.ISOLATED_BRIDGES, source_network)
     return None
+
+
+def is_hairpin_relayed(model: Model, source: Task, source_network: str, port_network: str) -> bool:
+    """Return whether docker-proxy relays a container's connections to a port of its own node.
+
+    The port's DNAT rule leaves out its own bridge. While Docker isolated its bridges, it also left
+    out every other bridge that masquerades (`skipDNAT`, which 1ad9599da7 removed).
+    """
+    group = source.node.group
+    if not model.scenario.nodes[group].userland_proxy:
+        return False
+    if source_network == port_network:
+        return True
+    spec = model.networks[source_network].spec
+    is_isolated = get_engine_behavior_value(
+        "isolates_published_ports", model.scenario.release(group)
+    )
+    return is_isolated and is_option_enabled(spec, MASQUERADE_OPTION, default=True)

@@ -13,6 +13,7 @@ from typing import Literal
 from netsim.core.errors import NetsimError
 from netsim.network.devices import Nat
 from netsim.network.drivers.bridge import get_bridge_gateway_mode
+from netsim.network.drivers.overlay import has_direct_return
 from netsim.network.model.entities import (
     OUTSIDE_ENDPOINT,
     DeployedNetwork,
@@ -42,6 +43,7 @@ from netsim.network.path.obstacles import (
     find_hairpin_obstacle,
     find_reply_obstacle,
     has_lan_address,
+    is_hairpin_relayed,
 )
 from netsim.network.path.routing_table import get_routing_table
 from netsim.scenario.calls import format_name_with_kind
@@ -63,10 +65,9 @@ class Reachability:
         kind: One of the following. "ingress": through the routing mesh of another node. "vip":
             through IPVS on the source's node. "direct": at the target's own address. "host": at a
             host-mode port of another node, or at an underlay address. "own": at a host-mode port of
-            the source's own node. "proxy": from a node's namespace to localhost, through
-            docker-proxy. "node": from there to the bridge address of a local container. "nat",
-            "routed": along the default route, with or without masquerading. "loopback": within one
-            network namespace.
+            the source's own node. "proxy": the same through docker-proxy. "node": from a node's
+            namespace to the bridge address of a local container. "nat", "routed": along the default
+            route, with or without masquerading. "loopback": within one network namespace.
         balancer: "ipvs" if IPVS selects the backend, otherwise None.
         candidates: The tasks or hosts that can respond. For IPVS, the newest comes first.
         entry_nodes: The nodes through which the routing mesh can be entered.
@@ -196,8 +197,12 @@ def _resolve_node_port(
     if is_own_node and network == HOST_NETWORK_NAME:
         return replace(egress, candidates=names)
     obstacle = _find_host_port_obstacle(model, src, egress.network, local[0], network)
+    kind = "own" if is_own_node else "host"
+    is_hairpin = is_own_node and model.networks[egress.network].driver.publishes_ports
+    if source and is_hairpin and is_hairpin_relayed(model, source, egress.network, network):
+        kind = "proxy"
     return Reachability(
-        "own" if is_own_node else "host",
+        kind,
         None,
         names,
         (),
@@ -568,6 +573,8 @@ def _resolve_on_network(
 ) -> Reachability | None:
     """Return how a container reaches a target on one network, or None if that isolates them."""
     deployed_network = model.networks[network]
+    if use_vip and name == source.service and _has_own_vip(source, deployed_network):
+        return Reachability("loopback", None, (source.name,), network="none")
     near = explain_isolation(model, deployed_network, same_node=True)
     far = explain_isolation(model, deployed_network, same_node=False)
     # The source's node rarely matters, so thousands of tasks can share one cached result.
@@ -587,6 +594,11 @@ def _resolve_on_network(
         model, deployed_network, name, reachable, use_vip=use_vip
     )
     return known[key]
+
+
+def _has_own_vip(task: Task, network: DeployedNetwork) -> bool:
+    """Return whether a task has its service's VIP as a local address, as direct return needs."""
+    return task.service in network.vips and has_direct_return(network.spec)
 
 
 @kept_by_model

@@ -39,6 +39,7 @@ call_limit: >-
 service_pool: connection pool from {{ service }} to {{ callee }}
 ports: "{{ 'SNAT' if is_snat else 'ephemeral' }} ports ({{ path }})"
 gateway_ports: NAT gateway ports ({{ path }})
+firewall_timeout: idle timeout of the provider's firewall
 gateway_timeout: idle timeout of the NAT gateway
 external_limit: >-
   {{ "limit of " ~ connections | plural("connection") if connections else "rate limit" }} at {{ service }}

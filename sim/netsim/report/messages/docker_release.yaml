@@ -11,7 +11,11 @@ fixed_later: >-
 
 # Known defects. The effects come from data/engine_defects.yaml.
 defect: "With Docker Engine {{ releases | listed }}, {{ effect }}."
-fix: "Upgrade to Docker Engine {{ fixed }}, which has the fix."
+fix: >-
+  {% if fixed == "next" %}No release has the fix yet.{% else %}Upgrade to Docker Engine {{ fixed }}, which has the fix.{% endif %}
+other_port: >-
+  Docker Engine {{ affected | listed }} encrypts only port 4789, so with the data path port {{ port | string }} no traffic passes
+  between nodes on the encrypted network{{ "s" if networks | length > 1 }} {{ networks | listed }}
 mixed: >-
   the nodes run both Docker Engine {{ affected | listed }} and {{ others | listed }}, which
   use incompatible IPsec parameters, so no traffic passes between them on the encrypted

@@ -109,6 +109,7 @@ blocked: traffic to {{ service }} was blocked
 mtu: full-size packets of network {{ network }} exceeded the MTU on the way to {{ node }}
 ports: '{{ caller }} ran out of {{ "NAT" if is_nat else "ephemeral" }} ports for connections to {{ service }}'
 gateway_ports: the NAT gateway ran out of ports for connections from {{ caller }} to {{ service }}
+firewall_idle: the provider's firewall had forgotten the idle connections from {{ caller }} to {{ service }}
 gateway_idle: the NAT gateway had forgotten the idle connections from {{ caller }} to {{ service }}
 external_rate: "{{ service }} rejected requests from {{ caller }} at its rate limit"
 proxy_ports: docker-proxy on {{ node }} ran out of ephemeral ports for connections to {{ service }}

@@ -31,6 +31,13 @@ title: >-
     "dynamic-ports": "Auto-assigned ports",
     "encrypted-gso": "Encrypted overlay kernel bug",
     "fdb": "VXLAN forwarding entries",
+    "firewall-connections": "Connections at the firewall",
+    "firewall-idle": "Idle time at the firewall (s)",
+    "firewall-packets": "Packets per second from the internet",
+    "ipsec-packets": "IPsec packets per second",
+    "service-name": "Service name without a record",
+    "split-subnets": "VIPs across subnets",
+    "unallocated-network": "Network without addresses",
     "fragments": "IP fragmentation (bytes)",
     "heartbeats": "Heartbeats under CPU load",
     "hypervisor.nic": "Hypervisor NIC (Gbit/s)",
@@ -109,12 +116,26 @@ addresses_node_down: >-
   {{ network }} needs {{ used | number }} IP addresses and has {{ max | number }}. Tasks on a failed
   node keep their addresses, so their replacements need {{ extra_tasks | number }} more.
 fix_subnet: Give network {{ network }} a /{{ prefix_length }} subnet or larger.
+fix_ip_range: Give network {{ network }} a /{{ prefix_length }} IP range or larger, or none.
 subnet_overlap: >-
   The subnet {{ subnet }} of network {{ network }} overlaps {{ other_subnet }}, which Docker uses for network {{ other }}.
   {{ "No task starts on " ~ network ~ "." if is_overlay else "Docker refuses to create " ~ network ~ "." }}
 fix_subnet_overlap: >-
   Set {{ "the subnet of network " ~ network if network else "swarm.default_addr_pool" }} to
   {% if subnet %}{{ subnet }}, which is free{% else %}a smaller range{% endif %}.
+service_name: >-
+  The name {{ service }} does not resolve on network {{ network }}. netsim assumes that {{ source }} learns the
+  addresses of its tasks in another way.
+split_subnets: >-
+  Network {{ network }} has {{ count }} subnets, and a VIP works only if it, the task and the load balancer of the caller's
+  node are in the same one. Docker picks a subnet for each at random, so calls to {{ services | listed(limit=3) }} fail.
+fix_split_subnets: >-
+  Give network {{ network }} a single /{{ prefix_length }} subnet{{ "" if is_ingress else ", or use endpoint_mode: dnsrr" }}.
+unallocated_network: >-
+  Docker creates network {{ network }}, but never gives it addresses, because
+  {% if other %}network {{ other }} has its VXLAN ID {{ value }}{% else %}it has the IPv6 subnet {{ value }}{% endif %}.
+  Its tasks stay "new".
+fix_unallocated_network: Remove {{ "the option vxlanid_list" if other else "the IPv6 subnet" }} from network {{ network }}.
 fix_address_pool: Set swarm.default_addr_pool_mask_length to {{ prefix_length }}.
 
 # Connections
@@ -162,6 +183,23 @@ gateway_idle: >-
   The connections {{ path }} are silent for about {{ idle_s | duration }} at a time. The NAT gateway
   forgets them after {{ timeout_s | duration }}, and their next use fails.
 fix_gateway_idle: Send TCP keepalives, or close idle connections, before that timeout.
+firewall_idle: >-
+  The connections {{ path }} are silent for about {{ idle_s | duration }} at a time. The provider's firewall
+  forgets them after {{ timeout_s | duration }}, and then drops their packets.
+fix_firewall_idle: >-
+  Send TCP keepalives, or close idle connections, before that timeout. If your firewall has another, set the
+  nodes' firewall.idle_timeout.
+firewall_connections: >-
+  {{ node }} has {{ used | plural("open connection") }} with external hosts, and the provider's firewall tracks {{ max | number }}.
+firewall_packets: "{{ node }} gets {{ used | number }} packets/s from the internet, and the provider accepts {{ max | number }}."
+fix_firewall: Spread the external traffic over more nodes.
+ipsec_packets: >-
+  {{ sender }} sends {{ used | number }} encrypted packets/s to {{ receiver }}, and IPsec has sequence numbers for
+  {{ max | number }} until its keys change every {{ (period_s / 3600) | number }} hours.
+  {%- if used > max %} Encrypted traffic between them stops after {{ (until_s / 3600) | number(2) }} hours, and stays down for
+  {{ ((period_s - until_s) / 3600) | number(2) }}.{% endif %}
+fix_ipsec_packets: >-
+  Spread the tasks that talk to each other over more nodes, raise the MTU, or encrypt with a VPN instead of the overlay.
 external_rate: "{{ service }} gets {{ used | number }} req/s, and accepts {{ max | number }}."
 fix_external_rate: Cache or batch the calls, or ask the provider for a higher limit.
 ipvs_late: >-

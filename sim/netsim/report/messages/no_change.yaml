@@ -50,4 +50,6 @@ service_time: "{{ where }} is too slow for this threshold even without a queue. 
 encryption: >-
   netsim does not recommend turning encryption off. If the network between the nodes is trusted or already encrypted,
   try `encrypted: false`.
+ipsec_packets: >-
+  Spread the tasks that talk to each other over more nodes, or encrypt with a VPN instead of the overlay.
 needs: "{{ where }} cannot run until the service that it needs is back."

@@ -7,6 +7,9 @@ connection_pool: connection pool of {{ client }}
 connection_limit: limit on connections or open files of {{ service }}
 rate_limit: rate limit of {{ service }}
 dns_queries: DNS query limit of {{ node }}
+firewall_connections: provider's limit on the connections of {{ node }}
+firewall_packets: provider's limit on packets from the internet to {{ node }}
+ipsec_packets: IPsec packet limit of {{ path }}
 concurrency_limit: concurrency limit of {{ service }}
 nic_tx: outbound link of {{ node }}
 nic_rx: NIC receive queues of {{ node }}

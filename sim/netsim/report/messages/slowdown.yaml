@@ -38,7 +38,8 @@ bond_link: >-
   {%- else %}addresses and ports, so a few large connections can share one.{% endif %}
 userland_proxy: >-
   docker-proxy on {{ node }} takes {{ share | percent(2) }} of the latency of {{ workload }}, because it relays connections to
-  localhost. Connect to the node's own address instead, or set `userland_proxy: false`.
+  {% if callee is defined and callee %}a port of the caller's own node. Call {{ callee }} by name on a shared network,
+  {%- else %}localhost. Connect to the node's own address instead,{% endif %} or set `userland_proxy: false`.
 busy_zone: >-
   The {{ group | node }}s in {{ label }} {{ zone }} average {{ share | percent(2) }} CPU, against {{ other_share | percent(2) }} for the other {{ group | node }}s.
   {% if reason == "spread" %}The spread preference gives each {{ label }} the same number of tasks, but {{ label }} {{ zone }} has only

@@ -52,6 +52,10 @@ health_check_own_name: >-
   which does not resolve until the task is healthy.
 check_without_probe: "{{ service }} never starts: the test of its health check is a list without CMD or CMD-SHELL."
 encrypted_false: 'Network {{ network }} is encrypted: Docker ignores the value "{{ value }}".'
+port_too_high: >-
+  Port {{ port }} is above 65535, so {{ "no task of its service starts" if is_published else "nothing is published" }}.
+mtu_not_a_number: 'Nodes reject every task on network {{ network }}, because its MTU "{{ value }}" is not a number.'
+invalid_interface_name: 'No task of {{ service }} starts, because Linux refuses the interface name "{{ value }}".'
 health_check_cycle: "{{ services | listed }} never start: their health checks wait for each other."
 health_check_quorum: >-
   {{ services | listed }} never start: their health checks need a quorum, and only healthy members

@@ -142,3 +142,6 @@ mount_with_hostname: >-
   Export its definitions first. Then mount a named volume at its data directory, give it a fixed hostname, and
   pin it to one node.
 move_under_deploy: Move {{ name }} under deploy.
+lower_port: Use a port from 1 to 65535.
+plain_mtu: Write the MTU in bytes, without a unit.
+interface_name: Use at most 15 characters, without spaces, slashes or colons.

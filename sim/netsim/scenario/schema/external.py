@@ -1,4 +1,4 @@
-"""Services outside the swarm, the DNS resolver and NAT gateway on the way, and traffic prices."""
+"""Services outside the swarm, the resolver, firewall and NAT on the way, and traffic prices."""
 
 from typing import Annotated, Any, Self
 
@@ -13,6 +13,7 @@ from netsim.scenario.schema.types import (
     DurationPs,
     PositiveDurationPs,
     PricePerVolume,
+    RatePerSecond,
     SchemaModel,
     StrictBoolean,
     choice,
@@ -150,6 +151,27 @@ class ResolverSpec(SchemaModel):
         default=None,
         description="Queries per second that it accepts from each node. It drops the others. "
         "Default: that of `machine`, or no limit.",
+    )
+
+
+class FirewallSpec(SchemaModel):
+    """The provider's stateful firewall in front of each node. Its defaults come from `machine`."""
+
+    idle_timeout: PositiveDurationPs | None = declare_key(
+        Effect.STEADY,
+        default=None,
+        description="Time without traffic after which it drops the packets of a connection to an "
+        "external service, even a private one. Use `null` if your rules leave these untracked.",
+    )
+    connections: Annotated[int, make_integer_range_parser(1, 10**9)] | None = declare_key(
+        Effect.STEADY,
+        default=None,
+        description="Open connections with external hosts that it tracks for each node.",
+    )
+    internet_pps: RatePerSecond | None = declare_key(
+        Effect.STEADY,
+        default=None,
+        description="Packet rate that it accepts from the internet for each node.",
     )
 
 

@@ -68,6 +68,21 @@ class NetworkSpec(SchemaModel):
         default=None,
         description="IPv4 subnet. Default: allocated from `swarm.default_addr_pool`.",
     )
+    extra_subnets: tuple[Subnet, ...] = declare_key(
+        Effect.STEADY,
+        default=(),
+        description="Further subnets after `subnet`. A VIP does not work across them.",
+    )
+    ip_ranges: tuple[Subnet, ...] = declare_key(
+        Effect.STEADY,
+        default=(),
+        description="For each subnet that has an `--ip-range`, the part that Docker assigns.",
+    )
+    ipv6_subnet: NonEmptyText | None = declare_key(
+        Effect.STEADY,
+        default=None,
+        description="IPv6 subnet. Since Docker Engine 27.0, no task starts on an overlay with one.",
+    )
     mtu: Mtu | None = declare_key(
         Effect.STEADY,
         default=None,
@@ -97,7 +112,13 @@ class NetworkSpec(SchemaModel):
         "`com.docker.network.driver.mtu`.",
     )
 
+    short_form_json_schema = {"type": "null"}
     expected_description = "a network such as {driver: overlay}"
+
+    @property
+    def subnets(self) -> tuple[str, ...]:
+        """The IPv4 subnets that the network asks for."""
+        return (self.subnet, *self.extra_subnets) if self.subnet else ()
 
 
 ALL_ADDRESSES, LOOPBACK_ADDRESS = "0.0.0.0", "127.0.0.1"

@@ -15,7 +15,7 @@ from netsim.scenario.engine_versions import (
 from netsim.scenario.instance_types import apply_machine_defaults, load_machine_catalog
 from netsim.scenario.problems import suggest_valid_names
 from netsim.scenario.schema.effects import Effect, declare_key
-from netsim.scenario.schema.external import ResolverSpec
+from netsim.scenario.schema.external import FirewallSpec, ResolverSpec
 from netsim.scenario.schema.sysctls import NodeSysctls
 from netsim.scenario.schema.types import (
     NONEMPTY_STRING_SCHEMA,
@@ -153,6 +153,11 @@ class NicSpec(SchemaModel):
         default=10 * BPS_PER_GBIT,
         description="Line rate in each direction.",
     )
+    inbound_rate: BitsPerSecond | None = declare_key(
+        Effect.STEADY,
+        default=None,
+        description="A higher rate toward the node, if a provider limits only what it sends.",
+    )
     mtu: Mtu = declare_key(
         Effect.STEADY,
         default=1500,
@@ -218,6 +223,11 @@ class NicSpec(SchemaModel):
         "its `offloads`, as some virtual NICs (vmxnet3) do. Other nodes drop them.",
     )
 
+    @property
+    def receive_rate_bps(self) -> int:
+        """The line rate toward the node."""
+        return max(self.rate, self.inbound_rate or 0)
+
 
 def _allow_single_label_value(schema: dict[str, Any]) -> None:
     """Let the JSON Schema of `labels` accept one value as well as a list."""
@@ -262,7 +272,7 @@ class NodeGroup(SchemaModel):
             default=None,
             description="Instance type, such as `aws/c5.xlarge`. Supplies the defaults "
             "for `cores`, "
-            "`memory`, `nic` and `price`. See docs/machines.md.",
+            "`memory`, `nic`, `resolver`, `firewall` and `price`. See docs/machines.md.",
         )
     )
     role: Annotated[str, choice("worker", "manager")] = declare_key(
@@ -340,6 +350,11 @@ class NodeGroup(SchemaModel):
         default=ResolverSpec.defaults(),
         description="Upstream DNS resolver of each node.",
     )
+    firewall: FirewallSpec = declare_key(
+        Effect.STEADY,
+        default=FirewallSpec.defaults(),
+        description="The provider's firewall in front of each node.",
+    )
     hostnames: tuple[NonEmptyText, ...] = declare_key(
         Effect.STEADY,
         default=(),
@@ -394,7 +409,7 @@ class NodeGroup(SchemaModel):
         default=True,
         description="dockerd's `userland-proxy`. Each port that a container or a host-mode task "
         "publishes then has docker-proxy processes, which need memory and relay the connections to "
-        "`localhost`.",
+        "`localhost`, and those of containers to their own node.",
     )
     price: MachinePrice | None = declare_key(
         Effect.NONE,

@@ -25,6 +25,7 @@ from netsim.scenario.schema.types import (
     make_integer_range_parser,
 )
 
+DEFAULT_DATA_PATH_PORT = 4789
 TASK_NAME_PATTERN = r".+\.[1-9][0-9]{0,8}"
 
 
@@ -121,14 +122,14 @@ class SwarmSpec(SchemaModel):
         description="Require a key to start a manager after a restart. See the `unlock` operation.",
     )
     data_path_port: Annotated[int, make_integer_range_parser(1024, 49151)] = declare_key(
-        Effect.STEADY, default=4789, description="UDP port for VXLAN traffic."
+        Effect.STEADY, default=DEFAULT_DATA_PATH_PORT, description="UDP port for VXLAN traffic."
     )
     default_addr_pool: tuple[Subnet, ...] = declare_key(
         Effect.STEADY,
         default=("10.0.0.0/8",),
         description="Address pools from which overlay networks get their subnets.",
     )
-    default_addr_pool_mask_length: Annotated[int, make_integer_range_parser(8, 30)] = declare_key(
+    default_addr_pool_mask_length: Annotated[int, make_integer_range_parser(8, 29)] = declare_key(
         Effect.STEADY,
         default=24,
         description="Prefix length of the subnets taken from the pools.",
@@ -145,6 +146,11 @@ class SwarmSpec(SchemaModel):
         description="The tasks that each node runs at the start, such as `worker-1: [web.1]`. It "
         "applies only if every node is listed. Other tasks get a typical placement.",
     )
+
+    @property
+    def has_other_data_path_port(self) -> bool:
+        """Whether VXLAN uses another port than its own."""
+        return self.data_path_port != DEFAULT_DATA_PATH_PORT
 
     @property
     def uses_ipvs(self) -> bool:

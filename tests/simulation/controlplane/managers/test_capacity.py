@@ -133,7 +133,7 @@ def test_container_fails_if_its_node_has_no_local_address_left() -> None:
     lab = ExactSwarm(SMALL, web(ATTACHED, ON_WORKER_1), operations("at: 1s, scale: {web: 2}"))
     allocator = lab.swarm.allocator
     assert allocator.find_exhausted_network(lab.tasks()[0]) is None
-    full = SimpleNamespace(allocate=lambda: None, is_full=True, first=1, last=6)
+    full = SimpleNamespace(allocate=lambda: None, is_full=True, size=6)
     allocator._pools["docker_gwbridge", "worker-1"] = full
     assert lab.run(2).times_s("failed") == near(1 + START_S + 0.06)
     assert lab.swarm.blockers.last_failures["web"].cause.where == "docker_gwbridge"

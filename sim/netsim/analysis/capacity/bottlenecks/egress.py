@@ -6,7 +6,8 @@ from collections.abc import Iterator
 
 from netsim.analysis.capacity.bottlenecks.base import BottleneckCandidate, TrialMeasurements
 from netsim.core.messages import message
-from netsim.network.limits import egress
+from netsim.network.flows import list_flows
+from netsim.network.limits import egress, firewalls
 from netsim.network.limits.max_connections import check_max_connections
 from netsim.network.model.resource_labels import resource_label
 from netsim.scenario.schema.external import MAX_GATEWAY_PORTS
@@ -42,6 +43,39 @@ def find_gateway_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCan
             min(callers.values()),
             message("bottleneck.gateway_timeout"),
             {("outside", "nat_gateway", "idle_timeout"): None},
+            1.0,
+            calls=list(callers),
+        )
+
+
+def find_firewall_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield the limits of the provider's firewall, and its timeout if connections exceed it."""
+    model = trial.metrics.measured_model
+    for code, kind, rule in (
+        ("conntrack", "firewall_connections", firewalls.check_firewall_connections),
+        ("link", "firewall_packets", firewalls.check_internet_packet_rate),
+    ):
+        for limit in rule(model):
+            resource = f"{limit.where}/{kind}"
+            yield BottleneckCandidate(
+                code,
+                str(limit.key_path[1]),
+                resource_label(resource),
+                {limit.key_path: None},
+                limit.usage,
+                is_utilization_analytical_estimate=True,
+                resource=resource,
+                node=limit.where,
+            )
+    failed = trial.list_places("firewall_timeout")
+    idle = {x.key_path for x in firewalls.check_firewall_idle_timeout(model) if x.usage > 1}
+    flows = (x for x in list_flows(model) if x.member.name in failed or x.key_path in idle)
+    if callers := {flow.key_path: flow.source for flow in flows}:
+        yield BottleneckCandidate(
+            "firewall_timeout",
+            min(callers.values()),
+            message("bottleneck.firewall_timeout"),
+            {("nodes", group, "firewall", "idle_timeout"): None for group in trial.scenario.nodes},
             1.0,
             calls=list(callers),
         )

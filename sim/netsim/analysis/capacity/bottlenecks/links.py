@@ -14,9 +14,12 @@ from netsim.analysis.capacity.bottlenecks.base import (
 from netsim.core.criteria import BUSY_UTILIZATION
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
+from netsim.network.drivers.overlay import is_encrypted, without_encryption
+from netsim.network.limits.ipsec import check_sequence_numbers
 from netsim.network.model.entities import SwarmNode, Task
 from netsim.network.model.resource_labels import resource_label
 from netsim.results.metrics.burst_credit import compute_nic_burst_credit_metrics
+from netsim.results.metrics.connection_limits import add_response_time_to_think_time
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.root import Scenario
 
@@ -37,14 +40,16 @@ def find_node_link_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckC
         if not busiest.mean:
             continue
         nic = nodes[0].nic
-        rate_bps = nic.rate * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK
-        relief: dict[PathTuple, Any] = {("nodes", group, "nic", "rate"): rate_bps}
+        is_inbound = any(busiest.name in node.switch_port_names_per_link for node in nodes)
+        rate_bps = nic.receive_rate_bps if is_inbound else nic.rate
+        faster_bps = rate_bps * SCALE_UP_FACTOR_TO_CONFIRM_BOTTLENECK
+        relief: dict[PathTuple, Any] = {("nodes", group, "nic", "rate"): faster_bps}
         if nic.pps is not None:
             relief["nodes", group, "nic", "pps"] = None
         description = message(
             "bottleneck.link",
             link=resource_label(busiest.name),
-            rate_bps=nic.rate,
+            rate_bps=rate_bps,
             pps=nic.pps,
             group=group if len({owners[x] for x in busiest.tied}) > 1 else None,
         )
@@ -137,6 +142,23 @@ def find_cloud_baseline_rate_bottlenecks(trial: TrialMeasurements) -> Iterator[B
             ratio,
             node=name,
             is_utilization_analytical_estimate=True,
+        )
+
+
+def find_ipsec_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCandidate]:
+    """Yield the pair of nodes that uses up its IPsec sequence numbers first, which takes hours."""
+    model = add_response_time_to_think_time(trial.model, trial.metrics.workloads)
+    for limit in check_sequence_numbers(model):
+        resource = f"{limit.where}/ipsec_packets"
+        networks = trial.scenario.networks.items()
+        yield BottleneckCandidate(
+            "ipsec_packets",
+            str(limit.key_path[1]),
+            resource_label(resource),
+            {("networks", name): without_encryption(x) for name, x in networks if is_encrypted(x)},
+            limit.usage,
+            is_utilization_analytical_estimate=True,
+            resource=resource,
         )
 
 

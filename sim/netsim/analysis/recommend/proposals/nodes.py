@@ -13,6 +13,7 @@ from netsim.analysis.recommend.change import (
     change_node_count,
     change_replicas,
     propose_more_nodes,
+    propose_settings,
     round_up_to_odd,
 )
 from netsim.core.messages import message
@@ -124,7 +125,14 @@ def propose_larger_subnet(scenario: Scenario, where: str) -> Iterator[ScenarioCh
         if any(x.subnet and wider.overlaps(IPv4Network(x.subnet)) for x in others.values()):
             new = IPv4Network(find_free_subnet(others, wider.prefixlen) or wider)
         step = message("change.subnet", network=where, old=old.prefixlen, new=new.prefixlen)
-        yield ScenarioChange.from_keys_and_value([("networks", where, "subnet")], str(new), step)
+        if network.extra_subnets or network.ip_ranges:  # One whole subnet takes their place.
+            values = {"subnet": str(new), "extra_subnets": [], "ip_ranges": []}
+            paths = {("networks", where, key): value for key, value in values.items()}
+            yield from propose_settings(scenario, paths, step)
+        else:
+            yield ScenarioChange.from_keys_and_value(
+                [("networks", where, "subnet")], str(new), step
+            )
 
 
 def propose_unblocking_traffic(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:

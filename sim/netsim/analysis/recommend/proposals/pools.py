@@ -166,14 +166,16 @@ def _keep_connections(
 
 
 def propose_tcp_keepalive(cause: Diagnosis) -> Iterator[ScenarioChange]:
-    """Propose TCP keepalive probes before IPVS or the NAT gateway forgets an idle connection."""
+    """Propose TCP keepalive probes before IPVS, a NAT or a firewall forgets a connection."""
     scenario = cause.scenario
     names = cause.services
     seconds = get_proposed("tcp_keepalive_time_s")
     gateway = scenario.outside.nat_gateway
-    if cause.code == "gateway_timeout" and gateway:
+    if cause.code in ("gateway_timeout", "firewall_timeout"):
         names = list(dict.fromkeys(str(path[1]) for path in cause.calls))
-        seconds = max(1, (gateway.idle_timeout or 0) // PS_PER_S // 2)
+        timeouts_ps = [group.firewall.idle_timeout for group in scenario.nodes.values()]
+        timeouts_ps.append(gateway.idle_timeout if gateway else None)
+        seconds = max(1, min(filter(None, timeouts_ps), default=0) // PS_PER_S // 2)
     elif scenario.duration < seconds * PS_PER_S and cause.code != "ipvs_timeout":
         return
     if names := [name for name in names if name in scenario.endpoints]:

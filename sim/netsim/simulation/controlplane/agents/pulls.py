@@ -31,7 +31,7 @@ class ImagePulls(FairShareResource):
         self.constants = context.constants
         self.underlay = context.underlay
         self.channel = context.channel
-        self.nic_rates_bps = [node.nic.rate for node in context.model.nodes.values()]
+        self.nic_rates_bps = [node.nic.receive_rate_bps for node in context.model.nodes.values()]
         self._get_received_bps: Callable[[int], float] = lambda node: 0.0
         self._available_bps: dict[int, int] = {}  # By node, at the latest allocation.
         self._reported_bps: dict[int, int] = {}

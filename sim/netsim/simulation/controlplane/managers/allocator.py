@@ -153,7 +153,7 @@ class AddressAllocator(SwarmComponent):
             if network.driver.scope == "swarm" or task.node is not None:
                 pool = self._get_pool(network.name, task.node)
                 if pool.is_full:
-                    return network.name, pool.last - pool.first + 1
+                    return network.name, pool.size
         return None
 
     def allocate_node_local_addresses(self, task: StoredTask) -> bool:

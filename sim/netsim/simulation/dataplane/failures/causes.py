@@ -216,7 +216,7 @@ def _explain_missing_entry(failure: Failure) -> NamedFailure | None:
 
 
 def _explain_egress(failure: Failure) -> NamedFailure | None:
-    """Explain a failure at the NAT gateway, or at a limit of an external service."""
+    """Explain a failure at a firewall or the NAT gateway, or at a limit of an external service."""
     _, caller, service, _, _ = failure.call
     match failure.row.reason:
         case Reason.NO_GATEWAY_PORT:
@@ -225,6 +225,9 @@ def _explain_egress(failure: Failure) -> NamedFailure | None:
         case Reason.GATEWAY_IDLE:
             text = message("impact.gateway_idle", caller=caller, service=service)
             return failure.blame(CauseCode.GATEWAY_TIMEOUT, service, text)
+        case Reason.FIREWALL_IDLE:
+            text = message("impact.firewall_idle", caller=caller, service=service)
+            return failure.blame(CauseCode.FIREWALL_TIMEOUT, service, text)
         case Reason.EXTERNAL_RATE_LIMIT:
             text = message("impact.external_rate", caller=caller, service=service)
             return failure.blame(CauseCode.RATE_LIMIT, service, text)

@@ -140,7 +140,7 @@ class BackendSets:
         key: tuple[object, ...] = (target,)
         if reach.balancer is None:
             origin = source
-            if source in self.model.tasks:
+            if source in self.model.tasks and reach.candidates != (source,):
                 is_local = reachability_depends_on_source_node(self.model, reach.network)
                 origin = self.model.tasks[source].node.name if is_local else ""
             key += (reach.kind, reach.network, origin)

@@ -28,7 +28,8 @@ class Reason:
     LINK_DOWN = 7  # A link.
     TASK_GONE, DISCONNECTED, NO_NAT_PORT, NO_GATEWAY_PORT, GATEWAY_IDLE = range(8, 13)
     NO_SERVER_ENTRY, NO_CALLER_ENTRY = range(13, 15)  # The node that lacks the overlay's entry.
-    LAST_LASTING_DROP = NO_CALLER_ENTRY
+    FIREWALL_IDLE = 15
+    LAST_LASTING_DROP = FIREWALL_IDLE
     # Drops and delays, which count only if they took most of the time.
     PACKET_LOSS, LINK_FULL, LINK_DELAY = range(50, 53)  # A link.
     RING_FULL, CPU = range(16, 18)  # A node.

@@ -9,7 +9,8 @@ look at the connection or stream of an skb, but it never runs a step of TCP.
    virtual devices, such as bridges and VXLAN.
 3. `external_lb` chooses the node of a new flow, `ipvs` its backend, and `conntrack` gives it
    entries in its `namespaces` and a NAT port. `vip_outage` covers a VIP without backends.
-   On the way to the internet, `nat_gateway` gives it another port.
+   On the way to the internet, `nat_gateway` gives it another port. It and the provider's
+   `firewall` forget idle connections.
 4. `routing` builds routes, and `route_cache` keeps them.
 5. `link_faults`, `peer_entries`, `wire_loss` and `path_mtu` lose packets. `impairments` has a
    faulty link's loss rate and jitter.

@@ -2,8 +2,9 @@
 
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.results.records.run_record import RequestOutcome
-from netsim.simulation.dataplane.handlers.devices import nat_gateway
+from netsim.simulation.dataplane.handlers.devices import firewall, nat_gateway
 from netsim.simulation.dataplane.handlers.devices.conntrack import track_server_reset
+from netsim.simulation.dataplane.handlers.devices.drops import note_connection_drop
 from netsim.simulation.dataplane.handlers.devices.skb import count_train_parts, free_skb
 from netsim.simulation.dataplane.handlers.engine import upcalls
 from netsim.simulation.dataplane.handlers.engine.opcodes import (
@@ -43,6 +44,7 @@ from netsim.simulation.dataplane.handlers.transport.tcp_timers import (
 from netsim.simulation.dataplane.handlers.transport.tsq import uncharge_dropped_skb_from_tsq
 from netsim.simulation.dataplane.randomness.keys import RandomKeyPurpose
 from netsim.simulation.dataplane.tables import NEVER, SKB_TRACKS_LATENCY_AND_TSQ, RunState, Skb
+from netsim.simulation.dataplane.tables.failures import Reason
 from netsim.simulation.dataplane.tables.ids import ConnectionId, Ps, SkbId
 
 
@@ -94,12 +96,14 @@ def try_deliver_segment(run: RunState, skb: Skb) -> bool:
     """Return whether a socket takes a TCP segment that has reached its host.
 
     A server that has exited replies with an RST. The segment is lost if the server is unreachable,
-    or if it would complete a handshake while the accept queue is full. A NAT gateway that has
-    forgotten the connection acts here too.
+    or if it would complete a handshake while the accept queue is full. A firewall or NAT gateway
+    that has forgotten the connection acts here too.
     """
     stream = run.tcp_streams[skb.owner_id]
     conn = run.connections[stream.connection_id]
-    if nat_gateway.get_flow_id(run, conn) and not nat_gateway.pass_segment(run, conn):
+    if conn.server_id == NULL_ROW_INDEX and firewall.has_forgotten(run, conn):
+        note_connection_drop(run, conn, Reason.FIREWALL_IDLE)
+    elif nat_gateway.get_flow_id(run, conn) and not nat_gateway.pass_segment(run, conn):
         if run.outside.gateway_resets_idle and not stream.is_server_to_client:
             track_server_reset(run, stream.connection_id)
             send_reset(run, stream.connection_id, make_stream_key(stream, RandomKeyPurpose.RESET))

@@ -1,0 +1,94 @@
+"""The limits of a provider's firewall: its idle timeout, its table and its packet rate."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+
+from netsim.core.messages import message
+from netsim.core.time_units import PS_PER_S
+from netsim.network.flows import find_stops, list_flows, share_by_node
+from netsim.network.limits.base import Limit, busiest_node_per_group, limit_rule, make_limit
+from netsim.network.limits.connections import estimate_connection_usage, peak_request_rate
+from netsim.network.limits.egress import estimate_silence_s
+from netsim.network.limits.pools import estimate_held_connections
+from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
+from netsim.network.model.mtu_checks import INTERNET_MTU_BYTES
+from netsim.network.path.firewall import find_firewall_timeout_ps
+from netsim.network.path_builder import TCP_IP_HEADER_BYTES
+
+
+@limit_rule
+def check_firewall_idle_timeout(model: Model) -> Iterator[Limit]:
+    """Compare the mean silence on a connection with the shortest timeout of its senders' nodes."""
+    if not any(group.firewall.idle_timeout for group in model.scenario.nodes.values()):
+        return
+    for demand in estimate_connection_usage(model):
+        flow = demand.flow
+        name = demand.member.name
+        if flow is None or not flow.message_bytes[1:] or not model.scenario.is_external(name):
+            continue
+        timeouts_ps = (find_firewall_timeout_ps(model, each, name) for each in flow.stops[0])
+        max_s = min(filter(None, timeouts_ps), default=0) / PS_PER_S
+        idle_s = estimate_silence_s(model, flow, demand)
+        if max_s and idle_s is not None:
+            where = f"{flow.source} -> {name}"
+            detail = message("limit.firewall_idle", path=where, idle_s=idle_s, timeout_s=max_s)
+            fix = message("limit.fix_firewall_idle")
+            yield make_limit("firewall-idle", where, idle_s, max_s, flow.key_path, detail, fix)
+
+
+def _share_at_border(model: Model, stops: Sequence[Sequence[str]]) -> dict[str, float]:
+    """Return the share of a flow that each node exchanges with external hosts."""
+    if OUTSIDE_ENDPOINT in stops[0]:
+        return share_by_node(model, stops[1])
+    return share_by_node(model, stops[0]) if OUTSIDE_ENDPOINT in stops[-1] else {}
+
+
+@limit_rule
+def check_firewall_connections(model: Model) -> Iterator[Limit]:
+    """Count the open connections between each node and external hosts.
+
+    Closed ones are left out, because no provider says how long it keeps them.
+    """
+    groups = model.scenario.nodes
+    if not any(group.firewall.connections for group in groups.values()):
+        return
+    counts = defaultdict[str, float](float)
+    for demand in estimate_connection_usage(model):
+        if found := find_stops(model, demand.edge, demand.member):
+            held = estimate_held_connections(model, demand)
+            for name, share in _share_at_border(model, found[1]).items():
+                counts[name] += held * share
+    for node, count in busiest_node_per_group(model, counts):
+        if maximum := groups[node.group].firewall.connections:
+            used = round(count)
+            detail = message("limit.firewall_connections", node=node.name, used=used, max=maximum)
+            path = ("nodes", node.group, "firewall", "connections")
+            fix = message("limit.fix_firewall")
+            yield make_limit("firewall-connections", node.name, used, maximum, path, detail, fix)
+
+
+@limit_rule
+def check_internet_packet_rate(model: Model) -> Iterator[Limit]:
+    """Count the packets with requests and responses that each node gets from the internet."""
+    scenario = model.scenario
+    if not any(group.firewall.internet_pps for group in scenario.nodes.values()):
+        return
+    rates = {name: peak_request_rate(load) for name, load in scenario.load.items()}
+    pps = defaultdict[str, float](float)
+    for flow in list_flows(model):
+        sizes = flow.message_bytes[:1] if flow.source == OUTSIDE_ENDPOINT else ()
+        if scenario.is_on_internet(flow.member.name):
+            sizes = flow.message_bytes[1:]
+        for size_bytes in sizes:
+            packets = max(1, -(-size_bytes // (INTERNET_MTU_BYTES - TCP_IP_HEADER_BYTES)))
+            for name, share in _share_at_border(model, flow.stops).items():
+                pps[name] += flow.compute_rps(rates) * share * packets
+    for node, per_s in busiest_node_per_group(model, pps):
+        if maximum := scenario.nodes[node.group].firewall.internet_pps:
+            used = round(per_s)
+            detail = message("limit.firewall_packets", node=node.name, used=used, max=maximum)
+            path = ("nodes", node.group, "firewall", "internet_pps")
+            fix = message("limit.fix_firewall")
+            yield make_limit("firewall-packets", node.name, used, maximum, path, detail, fix)

@@ -1,0 +1,111 @@
+"""What a type of the catalog brings of its provider's network."""
+
+import pytest
+
+from netsim.analysis.loading import loads
+from netsim.network.path.routes import build_link_specs_by_resource_name
+from netsim.scenario.schema.nodes import NodeGroup
+from tests.helpers import simulate_with_log
+from tests.network.limits.helpers import find_limit, find_limits, model_of, usage
+
+#: Arguments: the keys of the nodes, of the database, of the service and of its call, and the rate.
+CLOUD = """duration: 60m
+warmup: 0s
+nodes: {node: {role: manager, count: 2, %s}}
+external: {db: {rtt: 1ms, private: true, %s}}
+services: {web: {ports: ["80:80"], %s calls: [{to: db, timeout: 12m, %s}]}}
+load: {users: {from: outside, to: "web:80", timeout: 20m, rate: {constant: %s}}}
+"""
+KEEPALIVE = "sysctls: {net.ipv4.tcp_keepalive_time: 300},"
+NITRO_6 = "machine: aws/m8i.large"
+
+
+@pytest.mark.parametrize(
+    ("machine", "is_too_small"),
+    [("gcp/n4-standard-2", True), ("hetzner/cx23", True), ("aws/c5.large", False)],
+)
+def test_small_mtu_makes_the_mesh_depend_on_icmp_unless_the_user_has_another(machine, is_too_small):
+    def find(keys):
+        return find_limits(CLOUD % (f"machine: {machine}, {keys}", "", "", "", "1/s"), "path-mtu")
+
+    assert bool(find("")) == is_too_small
+    assert not find("nic: {mtu: 1500}")
+
+
+def test_azure_resolver_takes_1000_queries_per_second():
+    text = CLOUD % ("machine: azure/D8s_v5", "", "", "connection: new", "800/s")
+
+    assert usage(find_limit(text, "dns-rate")) == (1600, 1000, "risk")
+
+
+@pytest.mark.sample(every=4)
+@pytest.mark.parametrize(
+    ("parts", "fails"),
+    [
+        ((NITRO_6, "response_time: 7m", "", "connection: new", "0.2/m"), True),
+        ((NITRO_6, "response_time: 5m", "", "connection: new", "0.2/m"), False),
+        ((NITRO_6, "response_time: 7m", KEEPALIVE, "connection: new", "0.2/m"), False),
+        ((NITRO_6, "", "", "connection: {pool: 1}", "0.15/m"), True),
+        ((NITRO_6, "", "", "connection: {pool: 1}", "0.2/m"), False),
+        ((NITRO_6, "", "", "connection: {pool: 1, idle: 5m}", "0.15/m"), False),
+        (
+            (f"{NITRO_6}, firewall: {{idle_timeout: null}}", "response_time: 7m", "", "", "1/m"),
+            False,
+        ),
+        (("machine: aws/m5.large", "response_time: 7m", "", "", "1/m"), False),
+        (("machine: gcp/n4-standard-2", "response_time: 11m", "", "", "1/m"), True),
+    ],
+)
+def test_firewall_forgets_a_silent_connection_to_a_private_service(parts, fails):
+    text = CLOUD % parts
+
+    record = simulate_with_log(loads("netsim: 1\n" + text))
+
+    assert any(each.cause.code == "firewall_timeout" for each in record.failures) == fails
+    assert any(each.usage > 1 for each in find_limits(text, "firewall-idle")) == fails
+
+
+def test_firewall_tracks_the_sessions_that_enter_at_each_node():
+    text = """nodes: {node: {role: manager, count: 2, machine: gcp/n4-standard-2}}
+services: {web: {replicas: 2, ports: ["80:80"]}}
+load: {chat: {from: outside, to: "web:80", sessions: 600000}}
+"""
+
+    assert usage(find_limit(text, "firewall-connections")) == (300_000, 260_000, "risk")
+    assert (
+        usage(find_limit(text.replace("standard-2", "standard-4"), "firewall-connections"))[2]
+        == "ok"
+    )
+
+
+def test_google_limits_the_packets_from_the_internet_but_not_from_private_services():
+    text = CLOUD % ("machine: gcp/n4-standard-2", "", "", "response_size: 1MB", "1000/s")
+
+    assert usage(find_limit(text, "firewall-packets")) == (500, 1_800_000, "ok")
+    public = text.replace("private: true", "private: false")
+    assert find_limit(public, "firewall-packets").used == 500 + 1000 * -(-(10**6) // 1448)
+
+
+@pytest.mark.parametrize(
+    ("keys", "sent_gbps", "received_gbps"),
+    [
+        ("machine: gcp/e2-standard-2", 4, 100),
+        ("machine: gcp/e2-standard-2, nic: {rate: 1Gbit}", 1, 1),
+        ("machine: aws/c5.large", 10, 10),
+    ],
+)
+def test_rate_limits_only_what_a_machine_sends_if_its_provider_says_so(
+    keys, sent_gbps, received_gbps
+):
+    links = build_link_specs_by_resource_name(model_of(CLOUD % (keys, "", "", "", "1/s")))
+
+    assert links["node-1/eth0.tx"].rate_bps == sent_gbps * 10**9
+    assert links["switch/node-1"].rate_bps == received_gbps * 10**9
+
+
+def test_own_key_of_the_firewall_keeps_the_others_of_the_type():
+    group = NodeGroup.model_validate(
+        {"machine": "gcp/e2-standard-2", "firewall": {"connections": 5}}
+    )
+
+    assert (group.firewall.connections, group.firewall.idle_timeout) == (5, 600 * 10**12)
