@@ -41,6 +41,12 @@ def load_machine_catalog() -> dict[str, dict[str, InstanceTypeProperty]]:
     }
 
 
+def get_provider_mtu_bytes(machine: str | None) -> int | None:
+    """Return the MTU of an instance type's network, if the catalog knows it."""
+    mtu = load_machine_catalog().get(machine or "", {}).get("mtu")
+    return int(mtu.value) if mtu else None
+
+
 def apply_machine_defaults(group: dict[str, Any]) -> dict[str, Any]:
     """Fill in a node group's omitted settings from the instance type that `machine` names.
 

@@ -32,6 +32,18 @@ def test_small_mtu_makes_the_mesh_depend_on_icmp_unless_the_user_has_another(mac
     assert not find("nic: {mtu: 1500}")
 
 
+@pytest.mark.parametrize(
+    ("other", "mtu_bytes"),
+    [("cores: 2", 1460), ("machine: aws/c5.large", 1460), ("nic: {mtu: 1500}", 1500)],
+)
+def test_other_groups_are_on_the_providers_network_unless_they_have_their_own_mtu(other, mtu_bytes):
+    model = model_of(
+        f"nodes: {{m: {{role: manager, machine: gcp/e2-standard-2}}, db: {{{other}}}}}"
+    )
+
+    assert model.nodes["db-1"].nic.mtu == mtu_bytes
+
+
 def test_azure_resolver_takes_1000_queries_per_second():
     text = CLOUD % ("machine: azure/D8s_v5", "", "", "connection: new", "800/s")
 

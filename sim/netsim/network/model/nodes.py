@@ -27,6 +27,7 @@ from netsim.network.model.entities import SwarmNode
 from netsim.network.model.fabric import check_rack_and_site_labels
 from netsim.network.model.problems import ModelProblems
 from netsim.scenario.file_scope import FileScope
+from netsim.scenario.instance_types import get_provider_mtu_bytes
 from netsim.scenario.problems import ScenarioError, format_yaml_value
 from netsim.scenario.schema.nodes import NicSpec
 from netsim.scenario.schema.root import Scenario
@@ -40,6 +41,7 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
     hypervisor_by_node = scenario.map_nodes_to_hypervisors()
     check_rack_and_site_labels(scenario, problems)
     vpn = load_vpns().get(scenario.underlay.vpn or "")
+    nics = _join_provider_network(scenario)
     for group, spec in scenario.nodes.items():
         kind = spec.profile, spec.cpu_model
         if kind not in profiles:
@@ -47,11 +49,12 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
         profile = profiles[kind]
         if profile is None:
             continue
+        nic = nics[group]
         inter_node_interface_mtu_bytes = scenario.underlay.mtu
         if vpn is not None:
             profile = _add_vpn_cost(profile, vpn, spec.cpu_model)
             inter_node_interface_mtu_bytes = (
-                inter_node_interface_mtu_bytes or vpn.get_default_mtu_bytes(spec.nic.mtu)
+                inter_node_interface_mtu_bytes or vpn.get_default_mtu_bytes(nic.mtu)
             )
         if spec.kernel is not None:
             profile = replace(
@@ -75,7 +78,7 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
                 availability=spec.availability,
                 cores=spec.cores,
                 profile=scale_to_cpu_socket_count(profile, spec.sockets),
-                nic=_as_virtual_nic(spec.nic) if name in hypervisor_by_node else spec.nic,
+                nic=_as_virtual_nic(nic) if name in hypervisor_by_node else nic,
                 rx_queues=spec.rx_queues(),
                 labels=labels,
                 machine=machine,
@@ -94,6 +97,21 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
                 else None,
             )
     return nodes
+
+
+def _join_provider_network(scenario: Scenario) -> dict[str, NicSpec]:
+    """Return each group's NIC, with at most the MTU of the providers unless it has its own.
+
+    The nodes of a swarm share one network, even if only some groups name a `machine`.
+    """
+    given = {name: get_provider_mtu_bytes(spec.machine) for name, spec in scenario.nodes.items()}
+    nics = {name: spec.nic for name, spec in scenario.nodes.items()}
+    provided = [nic.mtu for name, nic in nics.items() if nic.mtu == given[name]]
+    for name, nic in nics.items():
+        is_own = "mtu" in nic.model_fields_set and nic.mtu != given[name]
+        if provided and not is_own and nic.mtu > min(provided):
+            nics[name] = nic.replace(mtu=min(provided))
+    return nics
 
 
 def _add_vpn_cost(
