@@ -5,6 +5,7 @@ Never record these files again.
 
 import json
 import shutil
+from pathlib import Path
 
 import pytest
 
@@ -27,14 +28,71 @@ def list_lost(old, new, path=""):
     return [] if old == new else [path]
 
 
-@pytest.mark.parametrize(
-    "file",
-    ["a496193b/result/result.json", "e30f45b6/result/result.json", "e30f45b6/sweep/sweep.json"],
-)
-def test_result_opens_whole(file):
+TYPE_BY_DOCUMENT = {
+    "a496193b/result/result.json": "Result",
+    "e30f45b6/result/result.json": "Result",
+    "e30f45b6/sweep/sweep.json": "Sweep",
+    "e30f45b6/plan.json": "Plan",
+    "e30f45b6/fix.json": "Fix",
+    "e30f45b6/comparison.json": "Comparison",
+    "9767af56/comparison.json": "Comparison",
+    "9767af56/options.json": "OptionComparison",
+    "9767af56/purchase.json": "Plan",
+    "9767af56/forecast.json": "Plan",
+}
+
+
+@pytest.mark.parametrize("file", TYPE_BY_DOCUMENT)
+def test_document_opens_whole(file):
     stored = json.loads((STORED / file).read_text(encoding="utf-8"))
 
-    assert list_lost(stored, netsim.load_result(STORED / file).to_dict()) == []
+    loaded = netsim.load_result(STORED / file)
+
+    assert type(loaded).__name__ == TYPE_BY_DOCUMENT[file]
+    assert list_lost(stored, loaded.to_dict()) == []
+
+
+@pytest.mark.slow
+@pytest.mark.sample(every=3)
+@pytest.mark.parametrize("file", [*list(TYPE_BY_DOCUMENT)[2:], "9767af56/verification.json"])
+def test_saved_answer_gets_the_same_report_again(file, tmp_path):
+    page = Path(netsim.load_result(STORED / file).save(tmp_path)[-1])
+    saved = page.read_bytes()
+    page.unlink()
+
+    result = invoke(f"report '{tmp_path}'")
+
+    assert result.exit_code == 0, result.output
+    assert page.read_bytes().rstrip() == saved
+
+
+def test_stored_comparison_knows_the_kind_of_each_metric():
+    result = netsim.load_result(STORED / "e30f45b6/result")
+    fields = {"section", "higher_is_worse", "can_be_regression"}
+
+    stored, new = (
+        {each.metric: each.model_dump(include=fields) for each in comparison.differences}
+        for comparison in (
+            netsim.load_result(STORED / "e30f45b6/comparison.json"),
+            netsim.compare(result, result),
+        )
+    )
+
+    shared = stored.keys() & new.keys()
+    assert len(shared) > 10
+    assert {name: stored[name] for name in shared} == {name: new[name] for name in shared}
+
+
+def test_stored_fix_keeps_its_patch_but_edits_no_file(tmp_path):
+    document = json.loads((STORED / "e30f45b6/fix.json").read_text(encoding="utf-8"))
+    document["patch"] = "-a\r\n+\tb\r\n"
+    (tmp_path / "fix.json").write_text(json.dumps(document), encoding="utf-8")
+
+    fix = netsim.load_result(tmp_path)
+
+    assert fix.patch == document["patch"]
+    with pytest.raises(netsim.NetsimError, match="git apply"):
+        fix.write()
 
 
 def list_lost_keys(old, new, path=""):
@@ -57,7 +115,7 @@ def list_lost_keys(old, new, path=""):
     ],
 )
 def test_answer_keeps_its_keys(name, command, monkeypatch):
-    """Only users' programs read these, so today's must have the same form."""
+    """Users' programs read these, so today's must have the same form."""
     monkeypatch.chdir(STORED)
     stored = json.loads((STORED / f"e30f45b6/{name}.json").read_text(encoding="utf-8"))
 
@@ -128,7 +186,18 @@ def test_edited_recording_is_refused_with_the_cause(old, new, cause, tmp_path):
 @pytest.mark.parametrize("name", ["plan", "fix", "comparison"])
 def test_answer_is_not_taken_for_a_damaged_result(name):
     with pytest.raises(netsim.NetsimError, match="is not a result"):
-        netsim.load_result(STORED / f"e30f45b6/{name}.json")
+        netsim.compare(*[STORED / f"e30f45b6/{name}.json"] * 2)
+
+
+@pytest.mark.parametrize(
+    ("change", "cause"), [({"schema": 3}, "schema 3"), ({"status": "fine"}, "damaged")]
+)
+def test_edited_answer_is_refused_with_the_cause(change, cause, tmp_path):
+    document = json.loads((STORED / "e30f45b6/plan.json").read_text(encoding="utf-8"))
+    (tmp_path / "plan.json").write_text(json.dumps(document | change), encoding="utf-8")
+
+    with pytest.raises(netsim.ResultError, match=cause):
+        netsim.load_result(tmp_path)
 
 
 def test_table_that_a_spreadsheet_saved_is_named_and_can_be_deleted(tmp_path):

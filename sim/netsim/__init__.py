@@ -29,9 +29,9 @@ if TYPE_CHECKING:
     from netsim.api.plan import Plan as Plan
     from netsim.api.plan import plan as plan
     from netsim.api.result import Result as Result
-    from netsim.api.result import load_result as load_result
     from netsim.api.run import run as run
     from netsim.api.simulation.simulation import Simulation as Simulation
+    from netsim.api.stored import load_result as load_result
     from netsim.api.sweep import Sweep as Sweep
     from netsim.api.sweep import sweep as sweep
     from netsim.api.trace import Trace as Trace
@@ -81,7 +81,7 @@ _MODULE_BY_NAME = {
     "fix": "netsim.api.fix",
     "import_stack": "netsim.importers.stack.importer",
     "load": "netsim.api.load",
-    "load_result": "netsim.api.result",
+    "load_result": "netsim.api.stored",
     "plan": "netsim.api.plan",
     "run": "netsim.api.run",
     "sweep": "netsim.api.sweep",

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Collection
-from typing import Self
+from typing import Any, Self
 
-from pydantic import BaseModel, ConfigDict
+from pydantic import BaseModel, ConfigDict, model_validator
 
 from netsim.core.errors import EngineError
 from netsim.scenario.problems import suggest_valid_names
@@ -16,6 +16,15 @@ class AnalysisModel(BaseModel):
     """An immutable record whose fields are the keys of a JSON object."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", populate_by_name=True, defer_build=True)
+
+    @model_validator(mode="before")
+    @classmethod
+    def _read_own_json(cls, data: Any) -> Any:
+        """Leave out the keys of a stored document that are computed or fixed."""
+        if not isinstance(data, dict):
+            return data
+        derived = ("schema", *cls.model_computed_fields)
+        return {key: value for key, value in data.items() if key not in derived}
 
     @classmethod
     def wrap(cls, plain: AnalysisModel) -> Self:

@@ -14,7 +14,7 @@ from netsim.analysis.loading import InputFiles
 from netsim.analysis.progress import ProgressCallbacks
 from netsim.api.json_document import JsonDocument
 from netsim.core.output_files import write_text_files
-from netsim.report.html.page import render_page
+from netsim.report.html.documents import render_options
 from netsim.report.text import compare_options as wording
 from netsim.results.io import REPORT_FILE
 from netsim.scenario.overrides import Overrides
@@ -25,7 +25,7 @@ class OptionComparison(OptionComparisonData, JsonDocument):
 
     def save(self, directory: str | os.PathLike[str]) -> list[str]:
         """Write `comparison.json` and `report.html` to a directory, and return their paths."""
-        page = render_page("compare_options.html.j2", {}, comparison=self, wording=wording)
+        page = render_options(self)
         return write_text_files(directory, {"comparison.json": self.to_json(), REPORT_FILE: page})
 
     def _repr_html_(self) -> str:

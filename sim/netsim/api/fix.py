@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Mapping, Sequence
 from html import escape
 
@@ -13,9 +14,13 @@ from netsim.analysis.fix.result import FixData
 from netsim.analysis.loading import InputFiles
 from netsim.analysis.progress import ProgressCallbacks
 from netsim.api.json_document import JsonDocument
+from netsim.core.errors import NetsimError
 from netsim.core.file_patch import FilePatch
+from netsim.core.output_files import write_text_files
+from netsim.report.html.documents import render_fix
 from netsim.report.messages import render
 from netsim.report.text.fix import render_fix_text
+from netsim.results.io import REPORT_FILE
 from netsim.scenario.goals import Goals
 from netsim.scenario.overrides import Overrides
 
@@ -23,17 +28,24 @@ from netsim.scenario.overrides import Overrides
 class Fix(FixData, JsonDocument):
     """The result of `netsim.fix`. The diff is in `patch`, and the verdict in `status`."""
 
-    _file_patch: FilePatch = PrivateAttr(default=FilePatch({}, {}))
+    _file_patch: FilePatch | None = PrivateAttr(default=None)
 
     def write(self) -> list[str]:
         """Apply the patch to the files atomically, and return the paths of those that changed.
 
         Raises:
-            NetsimError: A file has changed since it was read. Nothing is written then.
+            NetsimError: A file has changed since it was read, or the fix was loaded from a file.
             OSError: A file cannot be written.
         """
+        if self._file_patch is None:
+            raise NetsimError("a stored fix cannot edit files; apply its patch with `git apply`")
         self._file_patch.write()
         return self._file_patch.files
+
+    def save(self, directory: str | os.PathLike[str]) -> list[str]:
+        """Write `fix.json`, `fix.patch` and `report.html`, and return their paths."""
+        texts = {"fix.json": self.to_json(), "fix.patch": self.patch, REPORT_FILE: render_fix(self)}
+        return write_text_files(directory, texts)
 
     def _repr_html_(self) -> str:
         return f"<pre>{escape(render_fix_text(self))}</pre>"

@@ -19,6 +19,7 @@ FILES_BY_COMMAND = {
     "sweep": _JUNIT | _REPORT | {"sweep.json": "document", "points.csv": "table"},
     "compare": _REPORT | {"comparison.json": "document"},
     "plan": _REPORT | {"plan.json": "document", "plan.patch": "patch"},
+    "fix": _REPORT | {"fix.json": "document", "fix.patch": "patch"},
     "verify": _REPORT | {"verification.json": "document"},
     "record": _RECORDING,
 }

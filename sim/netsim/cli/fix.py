@@ -11,7 +11,12 @@ import typer
 from netsim.cli import options
 from netsim.cli.errors import ExitCode, UsageError, get_exit_code
 from netsim.cli.options import OUTPUT_HELP_HEADING, OutputFormat, declare_option
-from netsim.cli.output import convert_write_errors_to_usage_errors, print_result
+from netsim.cli.output import (
+    convert_write_errors_to_usage_errors,
+    create_output_directory,
+    print_result,
+    save_report,
+)
 from netsim.cli.progress import CompileProgress, show_steps
 from netsim.core.file_patch import format_apply_command
 from netsim.core.output_files import write_files
@@ -49,6 +54,9 @@ def fix_scenario(
     write: Annotated[
         bool, declare_option("--write", "Apply the changes to your files.", OUTPUT_HELP_HEADING)
     ] = False,
+    out: Annotated[
+        Path | None, options.declare_out_directory_option("report.html, fix.json and fix.patch")
+    ] = None,
     output_format: options.FormatOption = OutputFormat.TEXT,
     verbose: options.VerboseOption = False,
     quiet: options.QuietOption = False,
@@ -76,6 +84,7 @@ def fix_scenario(
     overrides = options.parse_overrides(
         set_values, add_values, loads, nodes, cpu_times, managers, zones, labels
     )
+    create_output_directory(out)
     with show_steps(quiet=quiet) as show_step:
         result = fix(
             files,
@@ -92,9 +101,10 @@ def fix_scenario(
         )
     is_interrupted = result.manifest.interrupted
     next_step = "" if is_interrupted else _save_changes(result, patch_file, write=write)
+    report_path = save_report(result, out)
     print_result(
         result.to_json,
-        lambda: render_fix_text(result, next_step, verbose=verbose),
+        lambda: render_fix_text(result, next_step, report_path, verbose=verbose),
         output_format,
         quiet=quiet,
     )

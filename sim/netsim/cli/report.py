@@ -15,7 +15,10 @@ from netsim.cli.output import create_output_directory, write_output
 
 def regenerate_report(
     source: Annotated[
-        Path, typer.Argument(metavar="DIR", help="A directory written by netsim run --out.")
+        Path,
+        typer.Argument(
+            metavar="DIR", help="A directory written with --out, or a JSON file of any answer."
+        ),
     ],
     *,
     out: Annotated[
@@ -32,20 +35,24 @@ def regenerate_report(
     ] = False,
     quiet: options.QuietOption = False,
 ) -> None:
-    """Regenerate the HTML report of a saved result, without simulating.
+    """Regenerate the HTML report of a run, plan, sweep, comparison or fix, without simulating.
 
     Examples:
         netsim report out --open
     """
     import webbrowser
 
-    from netsim.report.html.run_page import render_run
-    from netsim.results.io import REPORT_FILE, load_result
+    from netsim.api.stored import list_documents, load_result
+    from netsim.report.html.documents import render_document
+    from netsim.results.io import REPORT_FILE
 
     result = load_result(source)
+    documents = list_documents(source)
+    for other in documents[1:]:
+        print_warning(f"this is the report of {documents[0]}; name {other} to get that of it")
     page = (out or (source if source.is_dir() else source.parent)) / REPORT_FILE
     create_output_directory(page.parent)
-    write_output(render_run(result), page)
+    write_output(render_document(result), page)
     if not quiet:
         typer.echo(f"Report: {page}")
     if open_browser and not webbrowser.open(page.resolve().as_uri()):

@@ -93,7 +93,11 @@ def load_result(path: str | os.PathLike[str]) -> ResultData:
     The files may come from anywhere, so control characters in all their strings are escaped.
     """
     file = Path(path) / RESULT_FILE if Path(path).is_dir() else Path(path)
-    document = read_document(file)
+    return build_result(read_document(file), file)
+
+
+def build_result(document: Any, file: Path) -> ResultData:
+    """Convert the content of a `result.json` to a result, with the tables next to the file."""
     keys = document.keys() if isinstance(document, dict) else set()
     # The JSON of `netsim plan` and `netsim fix` has a schema and a manifest too.
     if not {"schema", "manifest"} <= keys or "changes" in keys:
@@ -132,7 +136,17 @@ def read_document(file: Path) -> Any:
     Raises:
         ResultError: The file cannot be read, or is not JSON.
     """
-    return sanitize_strings(_read_json(file), multiline_key="diff")
+    return sanitize_strings(_read_json(file), multiline_keys=("diff", "patch"))
+
+
+def check_schema(document: Mapping[str, Any], model: type[BaseModel], file: Path) -> None:
+    """Raise `ResultError` if a document has another schema version than its model."""
+    field = model.model_fields.get("schema_version")
+    if field and document.get("schema") != field.default:
+        raise ResultError(
+            f"{file} has schema {document.get('schema')!r}, but this version of netsim reads "
+            f"only schema {field.default}. Run the command again."
+        )
 
 
 def validate_document(model: type[_Model], document: Any, file: Path) -> _Model:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from typing import Any
 
 _CONTROL_CODE_POINTS = [code for code in (*range(32), *range(127, 160)) if chr(code) not in "\t\n"]
@@ -18,21 +19,21 @@ def escape_control_characters(text: str) -> str:
     return text if text.isprintable() else text.translate(_ESCAPE_BY_CODE_POINT)
 
 
-def sanitize_strings(value: Any, multiline_key: str | None = None) -> Any:
+def sanitize_strings(value: Any, multiline_keys: Collection[str] = ()) -> Any:
     """Escape control characters in all strings and keys of JSON-like data.
 
     Tabs and newlines become spaces, so that an input cannot add lines to netsim's output. They
-    are kept in the strings under `multiline_key`.
+    are kept in the strings under `multiline_keys`, and so are the line ends of Windows.
     """
     if isinstance(value, str):
         return value if value.isprintable() else value.translate(_SINGLE_LINE_ESCAPES)
     if isinstance(value, dict):
         return {
-            sanitize_strings(key): escape_control_characters(item)
-            if multiline_key and key == multiline_key and isinstance(item, str)
-            else sanitize_strings(item, multiline_key)
+            sanitize_strings(key): "\r\n".join(map(escape_control_characters, item.split("\r\n")))
+            if key in multiline_keys and isinstance(item, str)
+            else sanitize_strings(item, multiline_keys)
             for key, item in value.items()
         }
     if isinstance(value, list):
-        return [sanitize_strings(item, multiline_key) for item in value]
+        return [sanitize_strings(item, multiline_keys) for item in value]
     return value

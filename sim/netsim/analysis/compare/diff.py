@@ -27,6 +27,7 @@ from netsim.analysis.compare.result import (
     ChangeVerdict,
     ComparisonData,
     InputChange,
+    LatencyProfile,
     MetricChange,
 )
 from netsim.analysis.compare.row_diff import (
@@ -75,6 +76,7 @@ LARGE_RELATIVE_CHANGE, LARGE_FAILOVER_CHANGE = 0.2, 0.5
 #: Nodes and resources below this utilization in both results are left out, and a smaller change
 #: in the utilization of nodes counts as none.
 _MIN_UTILIZATION_TO_COMPARE = 0.01
+_MAX_LATENCY_PROFILES = 4
 
 
 class _MetricSamplePair(NamedTuple):
@@ -136,6 +138,7 @@ def compare_results(
         *filter(None, map(describe_lasting_harm, rows)),
         *list_failed_thresholds(a, b, renames),
     ]
+    missing = (*a.summary.missing_parts, *b.summary.missing_parts)
     comparison = ComparisonData(
         a=name_a,
         b=name_b,
@@ -150,9 +153,36 @@ def compare_results(
         new_findings=tuple(list_new_findings(a, b, renames)),
         resolved_findings=tuple(list_new_findings(b, a, renames.invert())),
         undecided=tuple(_list_doubts(a, b, renames, rows, has_figures=bool(differences))),
+        missing_parts=tuple({(part.kind, part.name): part for part in missing}.values()),
+        limited_metrics=tuple(each.metric for each in b.thresholds if not each.implicit),
+        latencies=_pair_latencies(a, b, renames),
+        hostnames=(a.summary.hostnames, b.summary.hostnames),
         results=(a, b),
     )
     return discount_upgrade(comparison)
+
+
+def _pair_latencies(
+    a: ResultData, b: ResultData, renames: Renames
+) -> dict[str, tuple[LatencyProfile, LatencyProfile]]:
+    """Return the latencies of the busiest workloads, unless they depend on assumed inputs."""
+    if not {"load", "cpu"}.isdisjoint([*a.summary.unknowns, *b.summary.unknowns]):
+        return {}
+    ranked = sorted(
+        a.workload_metrics, key=lambda x: (x != a.summary.workload, -a.workload_metrics[x].sent)
+    )
+    pairs = {}
+    for old_name in ranked[:_MAX_LATENCY_PROFILES]:
+        name = renames.get("load", old_name)
+        if name in b.workload_metrics:
+            before, after = (
+                LatencyProfile(
+                    histogram=side.latency_histogram, p99_by_stage_s=side.attribution.get("p99", {})
+                )
+                for side in (a.workload_metrics[old_name], b.workload_metrics[name])
+            )
+            pairs[name] = before, after
+    return pairs
 
 
 def _test_own_runs(

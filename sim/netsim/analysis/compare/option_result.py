@@ -74,6 +74,7 @@ class OptionComparisonData(AnalysisModel):
         max_load_rps: Today's max load, if it has one.
         goodput_bps: Otherwise today's throughput, if the clients send as fast as they can.
         unknowns: The inputs that are only assumed.
+        failures: The thresholds that already fail today.
         options: The options, in the given order.
         missing_parts: What internal errors have left out.
     """
@@ -87,5 +88,6 @@ class OptionComparisonData(AnalysisModel):
     max_load_rps: Estimate | None
     goodput_bps: Estimate | None
     unknowns: tuple[Unknown, ...]
+    failures: tuple[str, ...] = ()
     options: tuple[OptionEffect, ...]
     missing_parts: tuple[MissingPart, ...] = ()

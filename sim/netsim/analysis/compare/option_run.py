@@ -150,6 +150,7 @@ def compare_options(
         max_load_rps=today.capacity.rps if today.capacity else None,
         goodput_bps=workloads[workload].goodput_bps if _is_unpaced(today, workload) else None,
         unknowns=today.result.summary.unknowns,
+        failures=tuple(x.text for x in today.result.thresholds if x.status == "fail"),
         options=tuple(effects),
         missing_parts=list_missing_parts(),
     )

@@ -5,14 +5,16 @@ from __future__ import annotations
 import math
 from typing import Any, Literal
 
-from pydantic import Field, computed_field
+from pydantic import Field, computed_field, model_validator
 
 from netsim.analysis.result_base import AnalysisModel
 from netsim.core.messages import Message
+from netsim.core.metrics import METRICS
 from netsim.core.missing_parts import MissingPart
 from netsim.core.stats.compare import MAX_NEGLIGIBLE_RELATIVE_CHANGE
 from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.results.result import ResultData
+from netsim.results.schema.workloads import LatencyHistogram
 from netsim.scenario.findings import Finding
 
 #: The significance level, which applies to all metrics of a comparison together.
@@ -74,11 +76,11 @@ class MetricChange(AnalysisModel):
     verdict: ChangeVerdict = "unclear"
     runs: int | None = None
     is_undecided: bool = False
-    deserves_runs: bool = Field(default=False, exclude=True)
-    section: ChangeSection = Field(default="workloads", exclude=True)
-    quantity: str = Field(default="", exclude=True)
-    higher_is_worse: bool = Field(default=True, exclude=True)
-    can_be_regression: bool = Field(default=True, exclude=True)
+    deserves_runs: bool = False
+    section: ChangeSection = "workloads"
+    quantity: str = ""
+    higher_is_worse: bool = True
+    can_be_regression: bool = True
 
     @classmethod
     def between(cls, a: float, b: float, *, metric: str, **fields: Any) -> MetricChange:
@@ -119,6 +121,33 @@ class MetricChange(AnalysisModel):
         return is_unclear and self.is_adverse and is_notable
 
 
+def _classify_stored_change(change: dict[str, Any]) -> dict[str, Any]:
+    """Derive from its name what earlier releases did not save about a metric."""
+    metric = str(change.get("metric"))
+    owner, _, quantity = metric.partition(".")
+    if owner == "capacity" or metric.endswith((".cpus", ".tasks")):
+        section = "max_load" if metric == "capacity.rps" else "calculated"
+        return {"section": section, "quantity": metric, "higher_is_worse": False}
+    if owner in ("failure_matrix", "failover"):
+        return {"section": "events", "deserves_runs": change.get("is_undecided", False)}
+    if owner in ("nodes", "resources"):
+        return {"section": "utilization", "can_be_regression": metric.endswith("-*.cpu")}
+    quantity = "errors" if owner == "calls" else quantity
+    known = METRICS["workload"].get(quantity)
+    return {
+        "quantity": quantity,
+        "higher_is_worse": known.higher_is_worse if known else quantity != "completion_rate",
+        "can_be_regression": change.get("verdict") != "changed",
+    }
+
+
+class LatencyProfile(AnalysisModel):
+    """A workload's latencies in one result, and the seconds of its p99 by stage."""
+
+    histogram: LatencyHistogram
+    p99_by_stage_s: dict[str, Estimate]
+
+
 class ComparisonData(AnalysisModel):
     """The differences between two results.
 
@@ -139,8 +168,13 @@ class ComparisonData(AnalysisModel):
         new_findings: The errors and warnings that only the second result has.
         resolved_findings: Those that only the first result has.
         undecided: Why a regression cannot be ruled out, apart from the changes that say so.
-        is_gate: Whether a regression makes the verdict FAIL. It is not part of the JSON.
-        results: The two results. They are not part of the JSON.
+        missing_parts: What internal errors have left out of either result. It may hide a
+            regression.
+        limited_metrics: The metrics on which the second scenario has a threshold.
+        latencies: Those of the main workloads, before and after.
+        hostnames: The user's hostnames by node name, before and after.
+        is_gate: Whether a regression makes the verdict FAIL.
+        results: The two results. They are not part of the JSON, so a loaded comparison has none.
     """
 
     a: str
@@ -158,20 +192,26 @@ class ComparisonData(AnalysisModel):
     new_findings: tuple[Finding, ...] = ()
     resolved_findings: tuple[Finding, ...] = ()
     undecided: tuple[Message, ...] = ()
-    is_gate: bool = Field(default=True, exclude=True)
-    results: tuple[ResultData, ResultData] = Field(exclude=True, repr=False)
+    missing_parts: tuple[MissingPart, ...] = ()
+    limited_metrics: tuple[str, ...] = ()
+    latencies: dict[str, tuple[LatencyProfile, LatencyProfile]] = {}
+    hostnames: tuple[dict[str, str], dict[str, str]] = ({}, {})
+    is_gate: bool = True
+    results: tuple[ResultData, ...] = Field(default=(), exclude=True, repr=False)
 
-    @computed_field  # type: ignore[prop-decorator]
-    @property
-    def missing_parts(self) -> tuple[MissingPart, ...]:
-        """What internal errors have left out of either result. It may hide a regression."""
-        parts = (part for result in self.results for part in result.summary.missing_parts)
-        return tuple({(part.kind, part.name): part for part in parts}.values())
+    @model_validator(mode="before")
+    @classmethod
+    def _complete_earlier_release(cls, data: Any) -> Any:
+        changes = data.get("differences") if isinstance(data, dict) else None
+        if not isinstance(changes, list) or not all(isinstance(x, dict) for x in changes):
+            return data
+        return data | {"differences": [_classify_stored_change(x) | x for x in changes]}
 
     @property
     def regressions(self) -> list[MetricChange]:
-        """The metrics that are significantly worse, by more than 1%."""
-        return [change for change in self.differences if change.verdict == "worse"]
+        """The metrics that are significantly worse, by more than 1%, the largest change first."""
+        worse = (change for change in self.differences if change.verdict == "worse")
+        return sorted(worse, key=lambda change: -change.effect_size)
 
     @computed_field  # type: ignore[prop-decorator]
     @property

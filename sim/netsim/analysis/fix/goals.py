@@ -178,9 +178,7 @@ def describe_assessment(assessment: Assessment | None) -> GoalFigures:
             runs=assessment.evidence.runs,
         )
     if not isinstance(assessment, Violations):
-        return GoalFigures(
-            status="inconclusive", reason=message("fix.not_simulated"), is_measured=False
-        )
+        return GoalFigures(status="inconclusive", reason=message("fix.not_simulated"))
     if not assessment.evidence:  # All crashes were accepted.
         return GoalFigures(status="pass")
     unmet = assessment.unmet

@@ -48,7 +48,6 @@ class GoalFigures(AnalysisModel):
         reason: Why the goal is not met, unless a check explains it.
         services: The services that the causes name.
         runs: The number of runs.
-        is_measured: Whether the experiment could be simulated.
     """
 
     status: Status
@@ -59,7 +58,11 @@ class GoalFigures(AnalysisModel):
     reason: Message | None = None
     services: tuple[str, ...] = ()
     runs: int = 0
-    is_measured: bool = Field(default=True, exclude=True)
+
+    @property
+    def is_measured(self) -> bool:
+        """Whether the experiment could be simulated."""
+        return not (self.reason and self.reason.code == "fix.not_simulated")
 
 
 class Alternative(AnalysisModel):

@@ -34,6 +34,8 @@ _TICK_FORMATS = {"s": (".3~s", "s"), "share": (".3~%", ""), "bit/s": (".3~s", "b
 #: An axis is logarithmic if its largest value is more than this many times its smallest.
 _MAX_VALUE_RATIO_FOR_LINEAR_AXIS = 40
 #: Longer labels leave too little room for the bars on a phone.
+#: A larger change runs off the chart, so that it does not flatten the others.
+_MAX_CHARTED_RELATIVE_CHANGE = 1.5
 _MAX_LABEL_LENGTH = 34
 
 
@@ -275,6 +277,9 @@ def build_relative_change_bar_chart(
     values = {label: deviation.value or 0.0 for label, deviation in deviations.items()}
     figure = build_bar_chart({"Deviation": values}, "share")
     figure.update_layout(xaxis_tickformat="+.3~%", xaxis_zerolinecolor=GRAY, margin_r=16)
+    if max(values.values(), default=0) > _MAX_CHARTED_RELATIVE_CHANGE:
+        lowest = min(0, *values.values())
+        figure.update_xaxes(range=[lowest - 0.3, _MAX_CHARTED_RELATIVE_CHANGE])
     intervals = [(each.value, each.low, each.high) for each in deviations.values()]
     return figure.update_traces(
         marker_color=colors, error_x=build_error_bars(intervals), textposition="none"

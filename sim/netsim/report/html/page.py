@@ -96,4 +96,5 @@ def _create_environment() -> jinja2.Environment:
         drop_repeats=drop_repeats,
     )
     environment.tests["detail"] = lambda sentence: isinstance(sentence, Detail)
+    environment.tests["failing"] = lambda row: any(cell.startswith("FAIL") for cell in row)
     return environment

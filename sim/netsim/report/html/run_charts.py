@@ -43,7 +43,7 @@ from netsim.results.result import ResultData
 from netsim.results.schema.place import Place
 from netsim.results.schema.summary import Capacity, CurvePoint, Summary
 from netsim.results.schema.thresholds import ThresholdResult
-from netsim.results.schema.workloads import WorkloadMetrics
+from netsim.results.schema.workloads import LatencyHistogram, WorkloadMetrics
 
 if TYPE_CHECKING:
     from plotly.graph_objects import Figure
@@ -397,12 +397,11 @@ def build_network_breakdown(workload: WorkloadMetrics) -> Figure:
     return charts.build_bar_chart({"p50": layers_s}, "s").update_traces(marker_color=colors)
 
 
-def build_latency_distribution(workloads: Mapping[str, WorkloadMetrics]) -> Figure:
+def build_latency_distribution(histograms: Mapping[str, LatencyHistogram]) -> Figure:
     """Plot the tail of the latency distribution: the fraction of requests above each latency.
 
-    Each entry of `workloads` gets one line, which is labeled with its key.
+    Each entry gets one line, which is labeled with its key.
     """
-    histograms = {name: workload.latency_histogram for name, workload in workloads.items()}
     edges_s = [edge for histogram in histograms.values() for edge in histogram.high_s]
     figure = charts.create_figure(
         xaxis=charts.build_axis("s", "Latency", edges_s),
@@ -516,7 +515,9 @@ FIGURE_BUILDERS: dict[str, Callable[[ResultData], Figure]] = {
     "failover": build_phase_chart,
     "attribution": partial(_build_for_main_workload, build_latency_breakdown),
     "network": partial(_build_for_main_workload, build_network_breakdown),
-    "distribution": lambda result: build_latency_distribution(select_workloads_to_chart(result)),
+    "distribution": lambda result: build_latency_distribution(
+        {name: x.latency_histogram for name, x in select_workloads_to_chart(result).items()}
+    ),
     "resources": build_resource_utilization_chart,
     "utilization": build_utilization_over_time,
     "zones": build_zone_traffic_matrix,

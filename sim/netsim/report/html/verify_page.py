@@ -8,9 +8,6 @@ from netsim.report.html import charts
 from netsim.report.html.page import render_page
 from netsim.report.text import verify as wording
 
-#: Larger errors run off the chart, so that the tolerance stays visible. The table has them all.
-_MAX_CHARTED_RELATIVE_ERROR = 1.5
-
 
 def render_verification(verification: VerificationData) -> str:
     """Return a self-contained HTML report that compares predictions with real measurements."""
@@ -21,8 +18,6 @@ def render_verification(verification: VerificationData) -> str:
         [charts.RED if row.is_mismatch(tolerance) else charts.GREEN for row in judged],
     )
     charts.shade_x_axis_range(figure, -tolerance, tolerance, charts.GREEN)
-    if any(abs(row.error) > _MAX_CHARTED_RELATIVE_ERROR for row in judged):
-        figure.update_xaxes(range=[-1, _MAX_CHARTED_RELATIVE_ERROR])
     return render_page(
         "verify.html.j2", {"errors": figure}, verification=verification, wording=wording
     )

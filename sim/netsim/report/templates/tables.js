@@ -36,11 +36,12 @@ function addFilter(table) {
   let limit = ROWS_SHOWN;
   function update() {
     let count = 0;
+    const isFailure = (row) => row.querySelector(".badge.fail, .badge.inconclusive, .toned.bad, .toned.fail");
     for (const row of table.tBodies[0].rows) {
       row.hidden = !row.textContent.toLowerCase().includes(input.value.toLowerCase());
-      row.classList.toggle("folded", !row.hidden && ++count > limit);
+      row.classList.toggle("folded", !row.hidden && ++count > limit && !isFailure(row));
     }
-    more.hidden = count <= limit;
+    more.hidden = !table.querySelector(".folded");
     more.textContent = `Show all ${count.toLocaleString("en")} rows`;
   }
   input.oninput = update;

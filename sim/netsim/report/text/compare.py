@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from netsim.analysis.compare.diff import is_minor_change
 from netsim.analysis.compare.result import ComparisonData, InputChange, MetricChange
 from netsim.core.formatting import (
@@ -47,9 +49,8 @@ def render_comparison_text(
     """
     inputs = comparison.inputs[: None if verbose else MAX_CHANGED_INPUTS_SHOWN]
     hidden_inputs = len(comparison.inputs) - len(inputs)
-    hidden_metrics = len(comparison.differences) - len(
-        _select_metric_changes_to_show(comparison, verbose=verbose)
-    )
+    changes = list_changes(comparison, verbose=verbose)
+    hidden_metrics = len(comparison.differences) - len(changes)
     return format_command_output(
         describe_header(comparison),
         format_section(
@@ -60,7 +61,7 @@ def render_comparison_text(
         format_notes(map(render, comparison.upgrade), "DOCKER ENGINE CHANGES"),
         format_section(
             "METRICS",
-            build_table(comparison, verbose=verbose).format(right=(2, 3, 4)),
+            build_table(comparison, changes, has_intervals=verbose).format(right=(2, 3, 4)),
             f"  {hidden_metrics} more (-v lists them)" if hidden_metrics else "",
         ),
         format_notes(list_new_problems(comparison), "NEW PROBLEMS"),
@@ -86,12 +87,19 @@ def render_comparison_markdown(comparison: ComparisonData) -> str:
         *map(render, comparison.upgrade),
         *list_notes(comparison),
     ]
+    changes = list_changes(comparison)
+    hidden = {
+        "changed input": len(comparison.inputs) - len(inputs),
+        "metric": len(comparison.differences) - len(changes),
+    }
+    if counts := [format_count(count, f"more {noun}") for noun, count in hidden.items() if count]:
+        notes.append(f"comparison.json has {join_with_conjunction(counts)}.")
     title = " → ".join(dict.fromkeys([comparison.a, comparison.b]))
     blocks = (
         f"## netsim compare: {escape_markdown(title)}",
         f"**{word}** {escape_markdown(sentence)}",
         format_markdown_table(("Input", "Before", "After"), inputs) if inputs else "",
-        format_markdown_table(*build_table(comparison)),
+        format_markdown_table(*build_table(comparison, changes)),
         "\n".join(f"- {escape_markdown(note)}" for note in notes),
     )
     return "\n\n".join(filter(None, blocks)) + "\n"
@@ -146,7 +154,7 @@ def _explain_doubts(comparison: ComparisonData) -> str:
 
 def list_new_problems(comparison: ComparisonData) -> list[str]:
     """Return a sentence for each problem that is new in the "after" result of a comparison."""
-    hostnames = comparison.results[1].summary.hostnames
+    hostnames = comparison.hostnames[1]
     return [
         *(replace_node_names(render(each), hostnames) for each in comparison.new_failures),
         *(
@@ -204,21 +212,19 @@ def _name_event(change: MetricChange, case: str) -> str:
     return f"if {'the ' if change.target == LEADER_TARGET else ''}{change.target} fails"
 
 
-def build_table(comparison: ComparisonData, *, verbose: bool = False) -> FormattedTable:
-    """Build a table of the metrics of two compared results, with the change in each metric.
-
-    By default, only the main changes are listed. With `verbose`, all changes are listed with their
-    confidence intervals.
-    """
+def build_table(
+    comparison: ComparisonData, changes: Sequence[MetricChange], *, has_intervals: bool = True
+) -> FormattedTable:
+    """Build a table of some metrics of two compared results, with the change in each."""
     rows: list[tuple[str, ...]] = []
-    for change in _select_metric_changes_to_show(comparison, verbose=verbose):
+    for change in changes:
         relative = change.relative
         note = _NOTE_BY_VERDICT.get(change.verdict, "")
         if change.is_possible_regression:
             note = f"too few runs ({change.runs})" if change.runs else "the intervals overlap"
         if change.runs is None and change.section != "max_load":
             note = ", ".join(filter(None, [note, "calculated"]))
-        if verbose and relative.low is not None and relative.low != relative.high:
+        if has_intervals and relative.low is not None and relative.low != relative.high:
             interval = (
                 f"95% CI {format_signed_percent(relative.low)} to "
                 f"{format_signed_percent(relative.high)}"
@@ -227,7 +233,7 @@ def build_table(comparison: ComparisonData, *, verbose: bool = False) -> Formatt
         rows.append(
             (
                 _get_pass_fail_label_for_change(change),
-                replace_node_names(label_metric(change), comparison.results[0].summary.hostnames),
+                replace_node_names(label_metric(change), comparison.hostnames[0]),
                 format_quantity(change.a, change.unit),
                 format_quantity(change.b, change.unit),
                 _format_relative_change(change),
@@ -237,13 +243,15 @@ def build_table(comparison: ComparisonData, *, verbose: bool = False) -> Formatt
     return FormattedTable(("", "Metric", "Before", "After", "Change", ""), rows)
 
 
-def _select_metric_changes_to_show(
-    comparison: ComparisonData, *, verbose: bool
-) -> list[MetricChange]:
+def list_changes(comparison: ComparisonData, *, verbose: bool = False) -> list[MetricChange]:
+    """Return all regressions and undecided changes, and then the main other changes, or all."""
+    undecided = (change for change in comparison.differences if change.is_undecided)
+    leading = [*comparison.regressions, *undecided]
+    others = [x for x in comparison.differences if x.verdict != "worse" and not x.is_undecided]
     if verbose:
-        return list(comparison.differences)
-    judged = (change for change in comparison.differences if change.can_be_regression)
-    return [change for change in judged if not is_minor_change(change)][:MAX_METRICS_SHOWN]
+        return leading + others
+    main = [x for x in others if x.can_be_regression and not is_minor_change(x)]
+    return leading + main[: max(0, MAX_METRICS_SHOWN - len(leading))]
 
 
 def _format_relative_change(change: MetricChange) -> str:

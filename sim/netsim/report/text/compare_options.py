@@ -22,6 +22,7 @@ from netsim.report.text.layout import format_section, wrap
 from netsim.report.text.markdown import escape_markdown, format_markdown_table
 from netsim.report.text.page import FormattedTable, format_command_output, format_notes
 from netsim.report.text.sweep_answer import name_metric
+from netsim.results.metrics.cost_range import load_network_stack_uncertainty
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import Summary
 from netsim.scenario.findings import get_finding_kind
@@ -77,7 +78,10 @@ def describe_verdict(comparison: OptionComparisonData) -> tuple[str, str]:
         for option in comparison.options
         if option.findings
     ]
-    if not sentences and _list_applied(comparison):
+    if comparison.failures:
+        failures = join_with_conjunction(comparison.failures, limit=2)
+        sentences.insert(0, f"Today's swarm already fails {failures}.")
+    elif not sentences and _list_applied(comparison):
         sentences.append("No option makes a threshold fail.")
     if refused := [option.name for option in comparison.options if option.reason]:
         sentences.append(f"{join_with_conjunction(refused)} cannot apply.")
@@ -138,9 +142,13 @@ def _format_change(change: Estimate, format_size: Callable[[float], str]) -> str
 
 def explain(comparison: OptionComparisonData) -> str:
     """Return what the table's figures mean."""
-    sentences = ['± is a 95% confidence interval. "No change" has the largest that is possible.']
+    sentences = ['± is only the noise (95%). "No change" has the largest that is possible.']
     if comparison.network_cpu_s.value:
-        sentences.append(f"Network CPU is the mean along the path of {comparison.workload}.")
+        spread = load_network_stack_uncertainty()
+        sentences.append(
+            f"Network CPU is the mean along the path of {comparison.workload}. On your hosts, it "
+            f"and its changes can be {1 / spread.faster:.2g} to {spread.slower:.2g} times these."
+        )
     if calculated := [option.name for option in comparison.options if option.is_calculated]:
         names = join_with_conjunction(calculated)
         sentences.append(f"For {names}, the max load is calculated from the utilizations.")

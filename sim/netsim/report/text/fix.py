@@ -44,13 +44,30 @@ _MET_WITH_GUESSES = (
 )
 
 
-def render_fix_text(fix: FixData, next_step: str = "", *, verbose: bool = False) -> str:
+def render_fix_text(
+    fix: FixData, next_step: str = "", report_path: str | None = None, *, verbose: bool = False
+) -> str:
     """Render the result of `netsim fix` for the terminal.
 
     `next_step` is a sentence on how to apply the patch. `verbose` lists all remaining failures.
     """
+    word, verdict = describe_verdict(fix)
+    return format_command_output(
+        describe_header(fix),
+        *list_sections(fix, verbose=verbose),
+        verdict=(word, f"{verdict} {next_step}".strip()),
+        report_path=report_path,
+    )
+
+
+def describe_header(fix: FixData) -> str:
+    """Return the scenario's name, the number of changes and the load."""
     load = f" at {format_rps(fix.load_rps)}" if fix.load_rps else ""
-    word, verdict = _describe_verdict(fix)
+    return f"{fix.scenario.name}: {format_count(len(fix.changes), 'change')}{load}"
+
+
+def list_sections(fix: FixData, *, verbose: bool) -> list[str]:
+    """Return the sections of the terminal and the page. Each is empty, or starts with its title."""
     # The figure of an optional goal only shows what the patch has gained.
     goals = [goal for goal in fix.goals if goal.is_required or goal.before.is_measured]
     rows = [row for goal in goals for row in _list_goal_rows(goal)]
@@ -81,12 +98,8 @@ def render_fix_text(fix: FixData, next_step: str = "", *, verbose: bool = False)
         format_notes(_list_notes(fix)),
         _format_thresholds(fix),
     )
-    return format_command_output(
-        f"{fix.scenario.name}: {format_count(len(fix.changes), 'change')}{load}",
-        format_section("CHANGES", *_list_steps(fix.changes), format_diff(fix.diff)),
-        *(replace_node_names(each, fix.hostnames) for each in sections),
-        verdict=(word, f"{verdict} {next_step}".strip()),
-    )
+    changes = format_section("CHANGES", *_list_steps(fix.changes), format_diff(fix.diff))
+    return [changes, *(replace_node_names(each, fix.hostnames) for each in sections)]
 
 
 def _format_thresholds(fix: FixData) -> str:
@@ -249,7 +262,8 @@ def _list_notes(fix: FixData) -> Iterator[str]:
     yield from map(render, fix.notes)
 
 
-def _describe_verdict(fix: FixData) -> tuple[str, str]:
+def describe_verdict(fix: FixData) -> tuple[str, str]:
+    """Return the status, and how many goals are met."""
     if fix.manifest.interrupted:
         return "INTERRUPTED", "The changes so far were not verified."
     required = [each for each in fix.goals if each.is_required]
