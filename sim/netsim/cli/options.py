@@ -390,7 +390,9 @@ def _parse_assignments(
 ) -> dict[str, str]:
     values = {}
     for assignment in assignments or ():
-        path, equals, value = assignment.partition("=")
+        from netsim.scenario.key_paths import split_assignment
+
+        path, equals, value = split_assignment(assignment)
         if not equals or not path.strip():
             raise UsageError(f"invalid {option} {assignment}: expected {form}, such as {example}")
         values[path.strip()] = value

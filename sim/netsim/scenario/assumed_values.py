@@ -21,13 +21,13 @@ from netsim.core.messages import message
 from netsim.core.units import UnitError, parse_duration, parse_fraction
 from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME, Assumption, Guess, GuessKind
 from netsim.scenario.findings import FINDING_DROPPED_INPUT, Finding, make_finding
+from netsim.scenario.key_paths import CALL_SELECTOR_PATTERN, find_call
 from netsim.scenario.problems import PathTuple, Problem, format_key_path, suggest_closest_name
 from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.assumed import AssumedSpec, parse_alike_quantities
 from netsim.scenario.schema.distributions import DistributionForm
 from netsim.scenario.schema.introspection import find_schema_model_at_path, list_valid_keys_at_path
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.types import SchemaModel
 from netsim.scenario.yaml_tree import YamlNode
 
@@ -46,7 +46,6 @@ _CLIENT_PATTERNS = (
 )
 #: The keys of a call whose default can be marked as a guess without being written.
 _GUESSED_CALL_DEFAULTS = {"count": 1, "optional": False}
-_CALL_SELECTOR_PATTERN = re.compile(r"\[to=([^\]]+)\]")
 
 
 class AssumedValues(NamedTuple):
@@ -161,7 +160,7 @@ def _find_path(
             problems.append(tree.create_problem(place, "BAD_PATH", str(error), help, of_key=True))
         return None
     # An option has replaced the calls, so the position may now be that of another one.
-    return None if _CALL_SELECTOR_PATTERN.search(key) else path
+    return None if CALL_SELECTOR_PATTERN.search(key) else path
 
 
 def _is_deleted(key: str, spec: AssumedSpec, tree: YamlNode, error: _UnknownPathError) -> bool:
@@ -190,24 +189,14 @@ def _resolve(key: str, tree: YamlNode) -> PathTuple:
     return next((mean for mean in means if tree.find(mean)), path)
 
 
-def _find_call(calls: YamlNode | None, name: str) -> int | None:
-    """Return the position of the first call in a list that has a target of this name."""
-    for (index, *_), targets in calls.find_all("*", "to") if calls else ():
-        for _, target in targets.iter_leaves():
-            with suppress(UnitError):
-                if isinstance(index, int) and Target.parse_url(target.value).name == name:
-                    return index
-    return None
-
-
 def _split_path(key: str, tree: YamlNode) -> PathTuple:
     """Split a path whose names may contain dots. Raises `_UnknownPathError` if one is unknown."""
     path: PathTuple = ()
     rest = f".{key}"
     while rest:
         node = tree.find(path)
-        if selector := _CALL_SELECTOR_PATTERN.match(rest):
-            index = _find_call(node, selector[1])
+        if selector := CALL_SELECTOR_PATTERN.match(rest):
+            index = find_call(node, selector[1])
             if index is None:
                 raise _UnknownPathError(path, rest, [])
             path = (*path, index)

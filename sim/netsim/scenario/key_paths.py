@@ -1,17 +1,20 @@
 """Application of `--set` and `--add` overrides to the YAML tree, by key path.
 
-A `*` in a path stands for any part of a key, or for any item of a list.
+A `*` in a path stands for any part of a key, or for any item of a list. `calls[to=NAME]` stands
+for the first call to that target.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase
 from itertools import islice, pairwise
 from typing import NoReturn
 
+from netsim.core.units import UnitError
 from netsim.scenario.default_network import DEFAULT_NETWORK
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import (
@@ -23,9 +26,11 @@ from netsim.scenario.problems import (
     format_yaml_value,
 )
 from netsim.scenario.schema.introspection import list_valid_keys_at_path
+from netsim.scenario.schema.targets import Target
 from netsim.scenario.yaml_tree import YamlEntry, YamlNode, parse_yaml
 
 _KEY_PATH_PART_PATTERN = re.compile(r"\[[^\]]*\]?|[^.\[]+")
+CALL_SELECTOR_PATTERN = re.compile(r"\[to=([^\]]+)\]")
 #: The number of paths to search for a "did you mean" suggestion.
 MAX_SUGGESTION_CANDIDATES = 20_000
 
@@ -50,6 +55,27 @@ def split_last_key(text: str) -> tuple[str, str]:
     """Split a path into that of the enclosing mapping and the rest, such as `ports[0]`."""
     parent, _, key = text.rpartition(".")
     return parent, key
+
+
+def split_assignment(text: str) -> tuple[str, str, str]:
+    """Partition `PATH=VALUE` at the first equals sign that is not in brackets."""
+    sign = re.search(r"(?<!\[to)=", text)
+    return (text[: sign.start()], "=", text[sign.end() :]) if sign else (text, "", "")
+
+
+def find_call(calls: YamlNode | None, name: str) -> int | None:
+    """Return the position of the first call in a list that has a target of this name."""
+    for (index, *_), targets in calls.find_all("*", "to") if calls else ():
+        for _, target in targets.iter_leaves():
+            with suppress(UnitError):
+                if isinstance(index, int) and Target.parse_url(target.value).name == name:
+                    return index
+    return None
+
+
+def remove_path(tree: YamlNode, path: PathTuple) -> None:
+    """Remove an existing value from a tree, but not from the parts that share it by an alias."""
+    _OverrideWriter(tree, "", "", []).write_at_path(path, None)
 
 
 def apply_overrides(tree: YamlNode, overrides: Overrides, problems: list[Problem]) -> None:
@@ -103,9 +129,10 @@ class _OverrideWriter:
         if text.strip() not in ("null", "~"):
             value = parse_yaml(text, self.origin, self.problems)
         for path in reversed(paths):  # Removing an item of a list moves the later ones.
-            self._write_at_path(path, value)
+            self.write_at_path(path, value)
 
-    def _write_at_path(self, path: PathTuple, value: YamlNode | None) -> None:
+    def write_at_path(self, path: PathTuple, value: YamlNode | None) -> None:
+        """Store a node at a path, or remove what is there."""
         parent = self.tree
         for part, next_part in pairwise(path):
             # Copy the node, because a YAML alias may share it with another part of the tree.
@@ -134,15 +161,9 @@ class _OverrideWriter:
             value = None if node is None else node.value
             if isinstance(value, str) and path[2:] == ("image",):
                 value = {}  # `image: NAME` is short for `image: {name: NAME}`.
-            key: str | int | None
+            key: str | int
             if isinstance(value, list):
-                key = _parse_list_index(parts[0], len(value) + (self.option == "--add"))
-                used = 1
-                if key is None:
-                    name = format_key_path(path)
-                    items = f"a list of {len(value)}"
-                    help = "select an item by its index, starting at [0]"
-                    self._abort(f'"{name}" is {items} and has no item {parts[0]}', help)
+                key, used = self._resolve_item(path, len(value), parts[0]), 1
             elif isinstance(value, dict | None):
                 key, used = self._resolve_key(path, value or {}, parts)
             else:
@@ -155,6 +176,17 @@ class _OverrideWriter:
             path = (*path, key)
             parts = parts[used:]
         return [path]
+
+    def _resolve_item(self, path: PathTuple, length: int, part: str) -> int:
+        """Return the index that `[2]` or `[to=api]` selects in the list at a path."""
+        if selector := CALL_SELECTOR_PATTERN.fullmatch(part):
+            index = find_call(self.tree.find(path), selector[1].removeprefix("tasks."))
+        else:
+            index = _parse_list_index(part, length + (self.option == "--add"))
+        if index is None:
+            text = f'"{format_key_path(path)}" is a list of {length} and has no item {part}'
+            self._abort(text, "select an item by its index, starting at [0]")
+        return index
 
     def _expand_wildcard(self, path: PathTuple, parts: list[str]) -> list[PathTuple]:
         """Return the paths through each existing entry or item that the first part matches.

@@ -101,8 +101,7 @@ def _iter_excessive_scaled_load_problems(scenario: Scenario, factor: float) -> I
         ):
             if amount > maximum:
                 yield Problem(
-                    scenario.source or "<text>",
-                    *scenario.get_position(("load", name, key)),
+                    *scenario.locate(("load", name, key)),
                     "OUT_OF_RANGE",
                     f"load.{name}.{key}",
                     f"{factor:g}x load is {amount:.16g}{unit}; the maximum is {maximum:.16g}{unit}",

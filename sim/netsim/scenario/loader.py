@@ -26,11 +26,11 @@ from netsim.scenario.findings import Finding
 from netsim.scenario.guesses import list_guesses
 from netsim.scenario.hostnames import replace_hostnames_with_node_names
 from netsim.scenario.ignore_rules import (
-    NETSIM_EXTENSION_KEY,
     IgnoreRule,
     drop_ignored_findings,
     read_ignore_rules,
 )
+from netsim.scenario.inheritance import drop_extensions, merge_base_files
 from netsim.scenario.key_paths import apply_overrides
 from netsim.scenario.load_factor import (
     compute_load_factor_for_rate,
@@ -164,18 +164,21 @@ def parse_scenario(
     problems: list[Problem] = []
     text = decode_text(text.encode("utf-8", "surrogatepass"), file)
     tree = parse_yaml(text, file, problems)
-    _drop_extensions(tree)
+    drop_extensions(tree)
     overrides = Overrides.coerce(overrides).convert_to_yaml(problems)
-    apply_overrides(tree, overrides.filter_by_top_key(KEYS_NAMING_INCLUDED_FILES), problems)
+    apply_overrides(tree, overrides.filter_by_top_key(("extends",)), problems)
     scope = FileScope(None if source is None else os.path.dirname(source), tuple(given_files))
     confine = partial(_confine_named_files, tree, overrides, problems)
+    scope = confine(scope, ("extends",))
+    inherited = merge_base_files(tree, source, scope, problems)
+    apply_overrides(tree, overrides.filter_by_top_key(KEYS_NAMING_INCLUDED_FILES), problems)
     scope = confine(scope, *((key,) for key in KEYS_NAMING_INCLUDED_FILES))
     stack = include(tree, source or file, scope, problems) if include else None
+    inherited.remove_again(tree)
     _name_after_file(tree, source)
     written = tree.with_value(copy(tree.value))
-    apply_overrides(
-        tree, overrides.filter_by_top_key(KEYS_NAMING_INCLUDED_FILES, invert=True), problems
-    )
+    applied = ("extends", *KEYS_NAMING_INCLUDED_FILES)
+    apply_overrides(tree, overrides.filter_by_top_key(applied, invert=True), problems)
     assumptions, guesses = read_assumed_values(tree, written, problems)
     has_assumed_load = any(each.is_load for each in assumptions)
     if overrides.load_rps is not None:
@@ -191,10 +194,12 @@ def parse_scenario(
         problems = list(map(stack.variables.hide_in_problem, problems)) if stack else problems
         raise ScenarioError(_sort_problems(problems, file))
     scenario._tree, scenario._source, scenario._file_scope = tree, source, scope
+    scenario._base_files = tuple(inherited.texts)
     scenario = apply_server_timeouts(apply_presets(resolve_node_port_targets(scenario)))
     scenario = inherit_proxy_sizes(replace_values(scenario, speeds))
     scenario = scenario.with_workloads({k: x.fit_pool_to_rate() for k, x in scenario.load.items()})
 
+    text += "".join(inherited.texts.values())
     all_text = text + (stack.text if stack else "") + csv_text + overrides.format_for_hash()
     scenario._sha256 = hashlib.sha256(all_text.encode("utf-8", "surrogatepass")).hexdigest()
     # scale_scenario_load records the factor.
@@ -234,16 +239,6 @@ def parse_scenario(
     if has_assumed_load and overrides.load == 1:
         scenario._stated_load_rps = overrides.load_rps
     return scenario
-
-
-def _drop_extensions(tree: YamlNode) -> None:
-    """Remove the top-level `x-` keys, which hold anchors as in Compose. Aliases are expanded."""
-    if isinstance(tree.value, dict):
-        tree.value = {
-            key: entry
-            for key, entry in tree.value.items()
-            if key == NETSIM_EXTENSION_KEY or not key.startswith("x-")
-        }
 
 
 def _name_after_file(tree: YamlNode, source: str | None) -> None:
@@ -295,7 +290,7 @@ def parse_input(scenario: Scenario, driver_checks: DriverCheckerFactory) -> Scen
     if not built or problems:
         return None
     built._tree = scenario._tree
-    built._source = scenario.source
+    built._source, built._base_files = scenario.source, scenario.base_files
     return apply_server_timeouts(apply_presets(resolve_node_port_targets(built)))
 
 

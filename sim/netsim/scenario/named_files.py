@@ -25,10 +25,14 @@ def iter_named_files(
 
 
 def check_named_files(
-    tree: YamlNode, scope: FileScope, *patterns: tuple[str, ...]
+    tree: YamlNode, scope: FileScope, *patterns: tuple[str, ...], folder: str | None = None
 ) -> Iterator[Problem]:
-    """Yield a problem at each name that `scope` would refuse, so that all are reported at once."""
-    for keys, node, path in iter_named_files(tree, scope.folder or "", *patterns):
+    """Yield a problem at each name that `scope` would refuse, so that all are reported at once.
+
+    The names are relative to `folder`, by default that of the scope.
+    """
+    folder = scope.folder if folder is None else folder
+    for keys, node, path in iter_named_files(tree, folder or "", *patterns):
         if not scope.contains(path):
             text = f"{format_yaml_value(node.value)} is outside the repository"
             yield tree.create_problem(keys, "OUTSIDE_REPOSITORY", text, OUTSIDE_REPOSITORY_HELP)

@@ -341,7 +341,7 @@ def _apply_to_call(
         at = (*path, "connection")
         text = f'these keys require a connection pool, which the software of "{caller}" lacks'
         help = 'add the size of the pool, such as "pool: 100"'
-        position = (scenario.source or "<text>", *scenario.get_position(at))
+        position = scenario.locate(at)
         raise ScenarioError([Problem(*position, "BAD_VALUE", format_key_path(at), text, help)])
     used |= {
         f"calls.{key}": _omit_keys(values[key], given.get(key))

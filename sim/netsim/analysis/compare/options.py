@@ -13,6 +13,7 @@ from netsim.core.formatting import join_with_conjunction
 from netsim.core.messages import Message, message
 from netsim.network.drivers.base import MTU_OPTION
 from netsim.network.model.entities import Model
+from netsim.scenario.key_paths import split_assignment
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import PathTuple
 
@@ -26,7 +27,7 @@ def plan_option(text: str, model: Model) -> Plan:
     Raises:
         EngineError: There is no such option.
     """
-    name, equals, value = text.partition("=")
+    name, equals, value = split_assignment(text)
     if text in _PLAIN_OPTIONS:
         return _PLAIN_OPTIONS[text](model)
     if name == "mtu" and value.isdecimal():

@@ -18,6 +18,7 @@ from netsim.analysis.recommend.change import ScenarioChange
 from netsim.core.file_patch import FilePatch, decode_exactly
 from netsim.core.yaml_edit import YamlEditError, parse_spans, set_value
 from netsim.scenario.findings import FINDING_DROPPED_INPUT, FINDING_REFUSED_BY_DOCKER
+from netsim.scenario.inheritance import find_defining_file
 from netsim.scenario.key_paths import parse_key_path
 from netsim.scenario.named_files import split_stack_name
 from netsim.scenario.overrides import Overrides
@@ -62,7 +63,9 @@ class Patcher:
         #: The scenario file. None if the scenario was generated for a stack file.
         self._scenario_file = None if own in stack_files else own
         read = scenario.file_scope.read
-        self.texts = {path: decode_exactly(read(path)) for path in (own, *stack_files)}
+        self._stack_files = stack_files
+        files = (own, *map(os.path.realpath, scenario.base_files), *stack_files)
+        self.texts = {path: decode_exactly(read(path)) for path in files}
         self._edited: dict[str, EditedFiles] = {repr([]): EditedFiles(self.texts, scenario)}
         self._scenarios: dict[str, Scenario] = {}
 
@@ -98,7 +101,7 @@ class Patcher:
     def edits_stack(self, changes: Sequence[ScenarioChange]) -> bool:
         """Return whether the changes alter a stack file."""
         edited = self.edit(changes).texts
-        return any(edited[x] != self.texts[x] for x in edited if x != self._scenario_file)
+        return any(edited[x] != self.texts[x] for x in self._stack_files)
 
     def list_raised_versions(self, changes: Sequence[ScenarioChange]) -> list[tuple[str, str]]:
         """Return the old and the new `version` of the stack files in which the edits raise it."""
@@ -122,11 +125,7 @@ class Patcher:
                 self._edit_stack(editor, change, path, text)
             self._edit_scenario(texts, path, text, only_existing=is_in_stack)
         # A value that only the scenario has describes the application, and deploys nothing.
-        if needs_stack_edit and all(
-            texts[path] == text
-            for path, text in earlier.texts.items()
-            if path != self._scenario_file
-        ):
+        if needs_stack_edit and all(texts[x] == earlier.texts[x] for x in self._stack_files):
             raise YamlEditError("a stack file has no such key")
         scenario = self._load(texts)
         if editor and _count_rejections(scenario) > _count_rejections(earlier.scenario):
@@ -160,7 +159,8 @@ class Patcher:
     def _edit_scenario(
         self, texts: dict[str, str], path: PathTuple, text: str, *, only_existing: bool
     ) -> None:
-        if file := self._scenario_file:
+        if self._scenario_file:
+            file = os.path.realpath(find_defining_file(self._original, path))
             old = parse_spans(texts[file]).find(path)
             new = None if text == "null" else text
             is_same = old and new and old.to_data() == parse_spans(new).to_data()

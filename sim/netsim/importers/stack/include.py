@@ -145,7 +145,7 @@ def merge_stack_into_scenario(
         guesses += tuple(each for each in found if not tree.find(each.paths[0]))
     own_services = set(get_mapping_entries(tree.get_child("services")))
     is_generated = os.path.abspath(source) in map(os.path.abspath, stack.files)
-    text = read_text(source, COMMAND_LINE) if os.path.isfile(source) and not is_generated else ""
+    text = "" if is_generated else _read_imported_scenario(tree, source)
     _merge_section(tree, "services", services, findings)
     _merge_section(tree, "networks", networks, findings)
     _merge_replica_sets(tree, translator.translate_replica_sets(), services, findings)
@@ -195,6 +195,12 @@ def merge_stack_into_scenario(
         else tuple(iter_new_calls(stack, calls, translator.names, text, own_services, tree)),
         checks=StackChecks(checker, checker.as_written),
     )
+
+
+def _read_imported_scenario(tree: YamlNode, source: str) -> str:
+    """Return the text with an import's checksums, which may be in a file that `source` extends."""
+    files = (tree.get_position(("stack",))[0], source)
+    return next((read_text(file, COMMAND_LINE) for file in files if os.path.isfile(file)), "")
 
 
 def read_scenario_stack(scenario: Scenario) -> Stack | None:

@@ -32,8 +32,7 @@ class ModelProblems:
             message: What is wrong, in lower case and without a final period.
             help: What to do about it.
         """
-        line, col = self.scenario.get_position(path)
-        file = self.scenario.source or "<scenario>"
+        file, line, col = self.scenario.locate(path)
         self.problems.append(Problem(file, line, col, code, format_key_path(path), message, help))
 
     def raise_if_any(self) -> None:

@@ -113,6 +113,12 @@ class Scenario(SchemaModel):
     description: NonEmptyText | None = declare_key(
         Effect.NONE, default=None, description="Free text that describes the scenario."
     )
+    extends: NonEmptyText | None = declare_key(
+        Effect.NONE,
+        default=None,
+        description="Scenario to build on, relative to this file. This file's keys are merged "
+        "over it, as by `--set`: a list is replaced whole, and `null` removes a key.",
+    )
     stack: StackFiles = declare_key(
         Effect.NONE,
         default=(),
@@ -291,6 +297,7 @@ class Scenario(SchemaModel):
 
     _file_scope: FileScope = PrivateAttr(default=COMMAND_LINE)
     _source: str | None = PrivateAttr(default=None)
+    _base_files: tuple[str, ...] = PrivateAttr(default=())
     _input_files: tuple[str, ...] = PrivateAttr(default=())
     _sha256: str = PrivateAttr(default="")
     _tree: YamlNode | None = PrivateAttr(default=None)
@@ -345,6 +352,11 @@ class Scenario(SchemaModel):
     def source(self) -> str | None:
         """The path of the scenario file, or None if the scenario was not read from a file."""
         return self._source
+
+    @property
+    def base_files(self) -> tuple[str, ...]:
+        """The paths of the scenarios that it extends, the nearest first."""
+        return self._base_files
 
     @property
     def is_generated(self) -> bool:
@@ -730,7 +742,7 @@ class Scenario(SchemaModel):
         The line is 0 if no file has the value, as for an assumed one or a `--set` option.
         """
         folder = os.path.dirname(self._source or "")
-        files = {self._source, *(os.path.join(folder, name) for name in self.stack)}
+        files = {self._source, *self._base_files, *(os.path.join(folder, x) for x in self.stack)}
         if self._tree is not None:
             # A stack file's service always has networks, located at the name of the service.
             for candidate in (path, (*path[:2], "networks")):
@@ -746,6 +758,13 @@ class Scenario(SchemaModel):
             return False
         file = self._tree.get_position((*call, key))[0]
         return file != self._tree.get_position(call)[0] and os.path.isfile(file)
+
+    def locate(self, path: PathTuple) -> tuple[str, int, int]:
+        """Return the scenario file that has a value, followed by its position as `get_position`."""
+        position = self._tree.get_position(path) if self._tree else None
+        if position and position[0] in self._base_files:
+            return position
+        return self._source or "<scenario>", *self.get_position(path)
 
     def get_position(self, path: PathTuple) -> tuple[int, int]:
         """Return the line and column in the scenario file of the value at a key path.

@@ -18,7 +18,7 @@ K6_SCRIPT_HELP = (
     '"netsim import STACK_FILE --requests k6.json"'
 )
 #: The top-level keys that mark a scenario or a stack file.
-_OWN_KEY_PATTERN = re.compile(r"""^["']?(netsim|services|nodes)["']?\s*:""", re.MULTILINE)
+_OWN_KEY_PATTERN = re.compile(r"""^["']?(netsim|extends|services|nodes)["']?\s*:""", re.MULTILINE)
 #: How much of an oversized file is searched for signatures.
 _MAX_SIGNATURE_CHARS = 2**16
 #: The patterns that must all occur in the file, its description, and the help line.
@@ -103,7 +103,7 @@ def detect_file_kind(text: str) -> Literal["scenario", "stack"] | None:
             root = parse_yaml(text.expandtabs(), "", []).value
             # A result has `netsim` and `services` too.
             keys = set(root) if isinstance(root, dict) and "schema" not in root else keys
-    if "netsim" in keys:
+    if "netsim" in keys or "extends" in keys:
         return "scenario"
     return "stack" if "services" in keys and "nodes" not in keys else None
 

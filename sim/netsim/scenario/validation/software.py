@@ -29,9 +29,8 @@ def check_software_options(collector: ProblemCollector) -> None:
             path = (*base, "software_options", key)
             known = program.facts["options"]
             # The options in a stack file are void if the scenario names another program.
-            is_replaced = spec.software and not tree.get_position(path)[0].startswith(
-                (tree.file, "--")
-            )
+            own = (tree.file, "--", tree.get_position((*base, "software"))[0])
+            is_replaced = spec.software and not tree.get_position(path)[0].startswith(own)
             if key not in known and not is_replaced:
                 help = suggest_valid_names(key, known, "options") if known else 'set "software"'
                 problem = f'{program.name or "the program"} has no option "{key}"'
