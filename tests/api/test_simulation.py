@@ -134,6 +134,7 @@ SLOW_CASES = [
     ),
     ("faults", "random: web, mtbf: 20s", lambda sim: sim.random("web", mtbf_s=20)),
     ("faults", "steal: ant, share: 90%", lambda sim: sim.steal("ant", share=0.9)),
+    ("faults", "freeze: ant, for: 5s", lambda sim: sim.freeze("ant", duration_s=5)),
     ("faults", "slow_disk: leader, factor: 50", lambda sim: sim.slow_disk("leader", factor=50)),
     ("faults", "registry_down: true", lambda sim: sim.registry_down()),
     ("operations", "drain: ant", lambda sim: sim.drain("ant")),

@@ -281,6 +281,7 @@ class StormGenerator(Generator):
             "degrade_task": self.draw_degraded_task,
             "random": lambda: self.pick({"random": "web"}, random_nodes) | {"mtbf": "4s"},
             "steal": lambda: {"steal": node, "share": self.pick("50%", "100%")},
+            "freeze": lambda: {"freeze": node},
             "slow_disk": lambda: {"slow_disk": self.pick(*managers), "factor": 1000} | delay,
             "registry_down": lambda: {"registry_down": True},
         }

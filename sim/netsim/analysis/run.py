@@ -12,6 +12,7 @@ from typing import Any
 
 from netsim.analysis.answer.capacity_range import CAPACITY_RANGE
 from netsim.analysis.answer.guesses import GUESSES
+from netsim.analysis.answer.incident import replay_incident, select_incident_steps
 from netsim.analysis.answer.plan import run_steps, select_steps
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
@@ -25,7 +26,7 @@ from netsim.analysis.experiment.judging import judge_runs, list_reported_checks
 from netsim.analysis.experiment.replay import describe_command
 from netsim.analysis.experiment.runner import Execution, open_runner
 from netsim.analysis.experiment.stopping import Stopping, read_stopping_rule
-from netsim.analysis.failures.selection import parse_event_pattern
+from netsim.analysis.failures.selection import is_incident, parse_event_pattern
 from netsim.analysis.first_estimate import estimate_capacity
 from netsim.analysis.loading import InputFiles, load
 from netsim.analysis.progress import ProgressCallbacks, ProgressTracker
@@ -88,7 +89,15 @@ def open_run(
     stopping = stopping or Stopping()
     limits = get_effort(effort)
     model = _load_model(scenario)
-    patterns = [parse_event_pattern(text, model) for text in events]
+    incidents = [text for text in events if is_incident(text, model)]
+    patterns = [parse_event_pattern(text, model) for text in events if text not in incidents]
+    if incidents and (patterns or failure_matrix):
+        raise EngineError(
+            f"--event {incidents[0]} replays an incident, which has no failure matrix; "
+            "ask for its rows in a second command"
+        )
+    if incidents:
+        model = build_model(replay_incident(model, incidents))
     if patterns and failure_matrix is False:
         raise EngineError("--event selects rows of the failure matrix, so that cannot be left out")
     failure_matrix = bool(patterns) or failure_matrix
@@ -101,7 +110,8 @@ def open_run(
     if runs is None and stopping == Stopping() and _has_nothing_to_judge(model.scenario, unknowns):
         runs = 1
     planned = read_stopping_rule(model.scenario, runs, stopping).runs
-    if progress.on_estimate and limits.level != "verdict" and set(unknowns) <= {"load"}:
+    seeks_max_load = limits.level != "verdict" and not incidents
+    if progress.on_estimate and seeks_max_load and set(unknowns) <= {"load"}:
         estimate = estimate_capacity(model)
         if estimate:
             progress.on_estimate(estimate)
@@ -133,6 +143,8 @@ def open_run(
         steps = select_steps(
             limits, failure_matrix=failure_matrix, unknowns=unknowns, tries_changes=tries_changes
         )
+        if incidents:
+            steps = select_incident_steps(limits, tries_changes=tries_changes)
         deadline_s = started_at_s + (stopping.max_time_s or math.inf)
         yield OpenRun(answer, command, steps, progress, deadline_s)
 

@@ -70,9 +70,9 @@ class Result(ResultData):
         Args:
             name: "routes" (a row for each route of each workload), "latency_breakdown" (for each
                 workload, percentile and stage), "services", "calls", "queues", "limits",
-                "thresholds" or "failure_matrix". The tables of `network` are "links",
-                "link_traffic", "tunnels", "nat", "ipvs", "hosts", "backends", "zone_traffic" and
-                "utilization_over_time".
+                "thresholds", "failure_matrix" or "load_curve" (the main workload at each simulated
+                load). The tables of `network` are "links", "link_traffic", "tunnels", "nat",
+                "ipvs", "hosts", "backends", "zone_traffic" and "utilization_over_time".
 
         Returns:
             The table, which is empty if the result has no data for it. A metric with a confidence

@@ -46,7 +46,8 @@ def run(
         failure_matrix: Whether to test the loss of each node and zone, a rolling update of each
             service, and a drain of all nodes. With True, every row runs at the full load. By
             default, only the effort "verdict" leaves the matrix out.
-        events: Only these rows of the matrix, at the full load, such as "zone=*" or "update=web".
+        events: Faults and operations to replay, such as "freeze=app-5,for=90s". Or the only rows
+            of the matrix, at the full load, such as "zone=*" or "update=web".
         baseline: An earlier result, or its path, for thresholds that are relative to a baseline.
         stopping: A rule that adds runs until a target precision is reached, and a time limit.
         execution: The number of processes or a Dask address. By default, all cores are used.

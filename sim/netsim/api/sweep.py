@@ -131,7 +131,7 @@ def load_sweep(file: Path) -> Sweep:
 
 
 def sweep(
-    file: str | os.PathLike[str],
+    file: str | os.PathLike[str] | Mapping[str, Any],
     *,
     overrides: Mapping[str, object] | Overrides | None = None,
     seed: int | None = None,
@@ -147,7 +147,8 @@ def sweep(
     """Simulate every point of a sweep file.
 
     Args:
-        file: The path of the sweep file.
+        file: The path of the sweep file, or its `sweep` section as a mapping, such as
+            `{"scenario": "swarm.yaml", "vary": {"load": ["1x", "2x"]}}`.
         overrides: Values to change in the scenario at every point, as for `netsim.load`.
         seed: The random seed, which all points share. Defaults to the scenario's seed.
         runs: The exact number of runs per point. By default, a point gets as many as its verdict

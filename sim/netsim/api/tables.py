@@ -92,6 +92,12 @@ def _list_failure_cases(result: ResultData) -> Rows:
         }
 
 
+def _list_load_curve(result: ResultData) -> Rows:
+    for point in result.summary.curve:
+        row = point.model_dump(exclude={"failed_check", "check_value"})
+        yield row | {"failed_check": point.failed_check and point.failed_check.text}
+
+
 def _dump(rows: Iterable[ResultModel]) -> Rows:
     return (row.model_dump(exclude={"traffic"}) for row in rows)
 
@@ -123,6 +129,7 @@ _TABLES: dict[str, tuple[list[str], Callable[[ResultData], Rows]]] = {
     "limits": (["id", "where"], _list_limits),
     "thresholds": (["threshold"], lambda result: map(flatten_threshold, result.thresholds)),
     "failure_matrix": (["kind", "target"], _list_failure_cases),
+    "load_curve": (["factor", "load_rps"], _list_load_curve),
     "calls": (["caller", "callee"], lambda result: _dump(result.calls)),
     "links": (["link"], lambda result: _dump(result.network.links)),
     "link_traffic": (["link", "service", "direction", "overlay"], _list_link_traffic),

@@ -33,14 +33,19 @@ def explain_name(
         netsim explain dead_connection
         netsim explain services.web.update_config.order
         netsim explain max load
+        netsim explain hang
     """
     from netsim.report.text import explain
 
     name = " ".join(words)
     entries = [*explain.list_entries(), *_iter_options(ctx.find_root().command)]
-    if not explain.find_entries(name, entries):
+    found = explain.find_entries(name, entries)
+    related = explain.find_related_entries(name, entries)
+    if not found:
         entries += explain.list_result_fields()
-    if not (found := explain.find_entries(name, entries)):
+        found = explain.find_entries(name, entries)
+    found += related
+    if not found:
         close = ", ".join(explain.suggest_names(name, entries))
         hint = f"; similar names: {close}" if close else ""
         raise UsageError(f"no finding, cause, key, metric, field or term is called {name!r}{hint}")

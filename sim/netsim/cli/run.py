@@ -77,8 +77,9 @@ def run_scenario(
         list[str] | None,
         declare_option(
             "--event EVENT",
-            "Simulate only these rows of the failure matrix, at the full load, such as 'zone=*', "
-            "update=web, node=app-3 or drain. Repeatable.",
+            "Replay a fault or operation and rank the changes for it, such as "
+            "freeze=app-5,for=90s. Or simulate only some rows of the failure matrix, at the full "
+            "load: 'zone=*', update=web, node=app-3 or drain. Repeatable.",
             options.ANALYSIS_HELP_HEADING,
         ),
     ] = None,
@@ -170,6 +171,7 @@ def run_scenario(
     Examples:
         netsim run scenario.yaml -o out
         netsim run scenario.yaml --load 2x --set services.web.replicas=6
+        netsim run scenario.yaml --event freeze=app-5,for=90s
         netsim run docker-stack.yml --nodes 3x4 --load 120/s --cpu web=25ms
         netsim run scenario.yaml --zero-downtime --accept db --effort verdict
     """

@@ -27,7 +27,7 @@ def group_lost_nodes(scenario: Scenario) -> dict[str, set[str]]:
 
 def list_lost_nodes(scenario: Scenario, fault: FaultSpec) -> list[str]:
     """Return the nodes whose tasks a fault keeps from serving the rest of the swarm."""
-    is_total = (fault.loss == 1 and not fault.traffic) or fault.share == 1
+    is_total = (fault.loss == 1 and not fault.traffic) or fault.share == 1 or fault.freeze
     if fault.cable is not None or not (fault.kind.takes_nodes_away or is_total):
         return []
     if fault.partition:

@@ -55,6 +55,4 @@ def test_churning_pool_overloads_its_database_and_needs_more_idle_connections() 
     summary = netsim.run(loads(CHURN), effort="quick", failure_matrix=False).summary
 
     assert (summary.capacity.cause.code, summary.capacity.cause.where) == ("cpu_limit", "db")
-    if "services.app.calls[0].connection.max_idle" not in summary.recommendations[0].set:
-        pytest.xfail("Four times the CPU limit passes too, and is found first.")
     assert summary.recommendations[0].set["services.app.calls[0].connection.max_idle"] == "20"

@@ -173,6 +173,7 @@ sites:
   faults:
     - {at: 100ms, link: a-2, loss: 1%, delay: 1ms, rate: 1Mbit, for: 800ms}
     - {at: 100ms, steal: a-1, share: 10%}
+    - {at: 100ms, freeze: a-1, for: 10ms}
     - {at: 100ms, slow_disk: a-1, factor: 2}
     - {at: 950ms, flap: a-2, period: 1s, times: 1}
     - {random: a-2, mtbf: 1h, mttr: 1s}

@@ -137,7 +137,7 @@ def _find_plain_candidate(
         return None
     proposals = list(propose_changes(cause))
     if any(each.cli_overrides.keys() == found.cli_overrides.keys() for each in proposals):
-        return None
+        return _find_cheaper_candidate(search, goals, found, proposals)
     for change in search.iter_admitted(proposals):
         if rank_by_cost(change) > rank_by_cost(found):
             break
@@ -153,6 +153,28 @@ def _find_plain_candidate(
         if is_part and after.main_cause and after.main_cause[1].code == cause.code:
             return None  # The same cause remains in another place, and `found` goes on there.
         if result := search.assess(goals[-1], changes):
+            return Candidate(change, result, is_first_step=not result.is_met)
+    return None
+
+
+def _find_cheaper_candidate(
+    search: ChangeSearch,
+    goals: Sequence[Objective[Any]],
+    found: ScenarioChange,
+    proposals: Sequence[ScenarioChange],
+) -> Candidate[Any] | None:
+    """Return a cheaper change that was tried, and left the checks undecided but none missed.
+
+    The search has then added `found` to decide them, and dropped the cheaper change as needless.
+    """
+    for change in sorted(proposals, key=rank_by_cost):
+        if rank_by_cost(change) >= rank_by_cost(found):
+            break
+        after = search.recall(goals[0], change.split())
+        if after is None or after.misses_checks:
+            continue
+        result = search.assess(goals[-1], change.split())
+        if result and not result.misses_checks:
             return Candidate(change, result, is_first_step=not result.is_met)
     return None
 

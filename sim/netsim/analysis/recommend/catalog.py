@@ -10,7 +10,8 @@ from netsim.core.cause import get_cause_kind
 from netsim.core.data_files import load_data_table
 from netsim.core.messages import Message, message
 from netsim.core.units import parse_duration
-from netsim.scenario.safety import find_known_storage
+from netsim.scenario.programs import identify_endpoint
+from netsim.scenario.safety import can_add_copies, find_known_storage
 from netsim.scenario.schema.root import Scenario
 
 COSTS = ("free", "resources", "hardware")
@@ -43,6 +44,13 @@ def get_proposed_max_age_ps() -> int:
     return parse_duration(load_change_catalog()["change.max_age"].at_most["connection.max_age"])
 
 
+def _has_state(scenario: Scenario, name: str) -> bool:
+    """Return whether a second replica would be a service of its own, as with a broker."""
+    if name not in scenario.services:
+        return False
+    return identify_endpoint(scenario, name).is_stateful or not can_add_copies(scenario, name)
+
+
 def explain_lack_of_change(
     scenario: Scenario, causes: Iterable[tuple[str, str]], tried: Iterable[Message] = ()
 ) -> Message:
@@ -54,5 +62,11 @@ def explain_lack_of_change(
     for code, where in causes:
         if reason := get_cause_kind(code).reason:
             storage = find_known_storage(scenario, where)
+            if (
+                reason == "no_change.one_task"
+                and storage != "local"
+                and _has_state(scenario, where)
+            ):
+                return message("incident.one_copy", where=where)
             return Message(code=reason, params={"where": where, "storage": storage})
     return message("no_change.none_helped", tried=list(dict.fromkeys(tried)))

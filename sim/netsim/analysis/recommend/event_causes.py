@@ -12,6 +12,7 @@ from netsim.core.cause import Cause, get_cause_kind, has_trait
 from netsim.core.grouping import group_by_key, sum_by_key
 from netsim.network.model.entities import Model
 from netsim.results.findings import collect_findings
+from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.causes import ExplainedEvent
 from netsim.results.schema.failovers import FailoverMetrics
 from netsim.results.schema.failure_matrix import FailureImpact
@@ -48,6 +49,29 @@ def list_main_causes(event: FailoverMetrics) -> list[Cause]:
     if first := choose_cause_to_fix(event):
         causes.insert(0, first)
     return list(dict.fromkeys(causes))
+
+
+def identify_cause(cause: Cause) -> tuple[str, str]:
+    """Return the code and place that propose changes. More CPUs do not help a frozen node."""
+    is_frozen = cause.message.code == "impact.frozen"
+    return "undetected_node" if is_frozen else cause.code.value, cause.where
+
+
+def propose_for_silent_connections(
+    scenario: Scenario, records: Iterable[RunRecord]
+) -> Iterator[ScenarioChange]:
+    """Yield one change for all calls that got no answer on an open connection.
+
+    It does not depend on their cause, which names why the task was silent.
+    """
+    names = {name for run in records for each in run.failures for name in each.silent_callees}
+    changes = [
+        change
+        for name in sorted(names)
+        for change in propose_by_name("client_options", Diagnosis(scenario, "", name))
+    ]
+    if changes:
+        yield join_changes(changes)
 
 
 def iter_event_causes(causes: Iterable[tuple[str, str]]) -> Iterator[tuple[str, str]]:

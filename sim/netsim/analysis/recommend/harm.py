@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import Any
+from typing import Any, NamedTuple
 
 from netsim.analysis.capacity.diagnosis import Diagnosis
 from netsim.analysis.experiment.evidence import Evidence
@@ -29,9 +29,11 @@ from netsim.analysis.recommend.candidates import Candidate, iter_recommendations
 from netsim.analysis.recommend.change import ScenarioChange
 from netsim.analysis.recommend.event_causes import (
     choose_cause_to_fix,
+    identify_cause,
     iter_event_causes,
     list_main_causes,
     propose_changes_for_warnings,
+    propose_for_silent_connections,
     propose_shorter_phases,
 )
 from netsim.analysis.recommend.patch import describe_edits
@@ -73,7 +75,8 @@ MIN_FAILED_REQUEST_FRACTION_FOR_PROPOSAL = 0.01
 
 def is_overload(cause: Cause) -> bool:
     """Return whether a cause means that there is too little capacity."""
-    return has_trait(cause.code, "queue", "overload")
+    code, _ = identify_cause(cause)
+    return has_trait(code, "queue", "overload")
 
 
 def find_harmful_faults_and_operations(evidence: Evidence) -> dict[Cause, int]:
@@ -230,10 +233,10 @@ class EventImpact(Assessment):
         return of_same_harm or causes
 
     def propose_changes(self) -> Iterator[ScenarioChange]:
-        """Yield changes for the long phases, for the warnings on the way, and for the causes."""
+        """Yield changes for silent connections, long phases, warnings on the way, and causes."""
         scenario = self.evidence.scenario
         overload = self.series.prediction.overload if self.series else None
-        causes = [(x.code.value, x.where) for x in (overload, *self.list_causes()) if x]
+        causes = [identify_cause(x) for x in (overload, *self.list_causes()) if x]
         # Fewer failures than this can disappear by chance, whatever the change is.
         is_significant = self.harm * self.evidence.runs >= MIN_COUNT_Z_SCORE**2
         if self._must_be_lossless:
@@ -243,6 +246,7 @@ class EventImpact(Assessment):
             if scenario.operations:
                 causes.extend(restarts)
         if is_significant and is_about_requests(self.cause) and self._event:
+            yield from propose_for_silent_connections(scenario, self.evidence.records)
             yield from propose_shorter_phases(scenario, self._event)
             yield from self._warning_proposals
         for code, where in dict.fromkeys(iter_event_causes(causes)):
@@ -304,6 +308,20 @@ def follow_recovery(runner: Runner, evidence: Evidence, event_index: int) -> Evi
     return runner.decide(evidence.experiment.await_recovery(), StoppingRule.exactly(evidence.runs))
 
 
+class EventGoal(NamedTuple):
+    """The goal that an event does no harm.
+
+    Attributes:
+        objective: Simulates and assesses a changed scenario.
+        before: The impact without a change.
+        describe: Returns the recommendation for a change, or None if it is not worth one.
+    """
+
+    objective: Objective[EventImpact]
+    before: EventImpact
+    describe: Callable[[Candidate[EventImpact]], Recommendation | None]
+
+
 def iter_event_recommendations(
     runner: Runner,
     known: Evidence,
@@ -317,6 +335,30 @@ def iter_event_recommendations(
 ) -> Iterator[Recommendation]:
     """Yield alternative changes that remove most of the harm of an event.
 
+    `guards` are what a change must not make worse. `create_event_goal` has the other arguments.
+    """
+    goal = create_event_goal(runner, known, cause, event_index, attempt, workload, series, veto)
+    goals = {goal.objective: goal.before}
+    # Changes are tried side by side, unless a trial is so long that none may be wasted.
+    is_cheap = not known.case_runs or runner.measure_work_s(known, 1) <= runner.effort.cheap_step_s
+    batches = runner if is_cheap else None
+    return iter_recommendations(
+        known.experiment, goals, attempt, goal.describe, batches, guards=guards
+    )
+
+
+def create_event_goal(
+    runner: Runner,
+    known: Evidence,
+    cause: Cause,
+    event_index: int,
+    attempt: Attempt,
+    workload: str | None = None,
+    series: CaseSeries | None = None,
+    veto: Callable[[CaseSeries], Message | None] = lambda changed: None,
+) -> EventGoal:
+    """Return the goal of a search for changes that remove the harm of an event.
+
     Args:
         runner: Decides the experiments.
         known: The runs with the event. Each change gets the same kind of run.
@@ -324,7 +366,6 @@ def iter_event_recommendations(
         event_index: The position of the event in time order.
         attempt: The bounds of the search.
         workload: The one whose latency and errors are reported.
-        guards: What a change must not make worse.
         series: The row of the matrix, if the event is one. A change is judged by its own row.
         veto: Returns why the calculation for a changed row makes its run needless.
     """
@@ -361,11 +402,7 @@ def iter_event_recommendations(
             return None
         return rec.model_copy(update={"before": old, "after": new})
 
-    goals = {Objective(gather, read, StoppingRule.exactly(runs)): before}
-    # Changes are tried side by side, unless a trial is so long that none may be wasted.
-    is_cheap = not known.case_runs or runner.measure_work_s(known, 1) <= runner.effort.cheap_step_s
-    batches = runner if is_cheap else None
-    return iter_recommendations(known.experiment, goals, attempt, describe, batches, guards=guards)
+    return EventGoal(Objective(gather, read, StoppingRule.exactly(runs)), before, describe)
 
 
 def recommend(

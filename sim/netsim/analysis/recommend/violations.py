@@ -22,9 +22,11 @@ from netsim.analysis.failures.resolving import resolve_event
 from netsim.analysis.goals.spares import find_damage, is_unnoticed
 from netsim.analysis.recommend.change import ScenarioChange
 from netsim.analysis.recommend.event_causes import (
+    identify_cause,
     iter_event_causes,
     list_main_causes,
     propose_changes_for_warnings,
+    propose_for_silent_connections,
     propose_shorter_phases,
 )
 from netsim.analysis.recommend.proposals import propose_changes, propose_together
@@ -64,6 +66,11 @@ class Violations(Assessment):
         """Whether all checks pass."""
         return not self.unmet
 
+    @property
+    def misses_checks(self) -> bool:
+        """Whether a figure is beyond its limit, and not just too close to it to be decided."""
+        return any(not each.runs or any(map(is_missed, each.checks)) for each in self.evidence)
+
     def improves_on(self, before: Violations) -> bool:
         """Return whether less is blocked or damaged, checks are missed by less, or demand is lower.
 
@@ -99,7 +106,7 @@ class Violations(Assessment):
         evidence = self.unmet[0]
         if not self.suspects and _list_error_causes(evidence):
             cause = measure_causes(evidence.records)[0]
-            return cause, Diagnosis(trial.scenario, cause.code, cause.where)
+            return cause, Diagnosis(trial.scenario, *identify_cause(cause))
         for suspect in self.suspects or _list_suspects(evidence, trial):
             limit = suspect.find_candidate_for_same_resource(trial.bottleneck_candidates) or suspect
             if (
@@ -158,6 +165,7 @@ class Violations(Assessment):
         trial = get_trial(evidence)
         scenario = case.add_to(evidence.scenario, 0) if case else evidence.scenario
         if metrics := evidence.metrics:
+            yield from propose_for_silent_connections(scenario, evidence.records)
             for event in metrics.failovers:
                 yield from propose_shorter_phases(scenario, event)
                 yield from propose_changes_for_warnings(scenario, metrics.model, event)
@@ -265,7 +273,7 @@ def _list_error_causes(evidence: Evidence) -> list[tuple[str, str]]:
     if not evidence.metrics or is_only_busy:
         return []
     causes = measure_causes(evidence.records)
-    return [(cause.code, cause.where) for cause in causes if (cause.share or 0) >= MIN_CAUSE_SHARE]
+    return [identify_cause(cause) for cause in causes if (cause.share or 0) >= MIN_CAUSE_SHARE]
 
 
 def _iter_slow_steps(evidence: Evidence) -> Iterator[tuple[str, str]]:
@@ -288,7 +296,7 @@ def list_causes_to_fix(evidence: Evidence) -> list[tuple[str, str]]:
         problems.append((damage.code, damage.where))
     if evidence.metrics:
         for event in evidence.metrics.failovers:
-            problems.extend((cause.code, cause.where) for cause in list_main_causes(event))
+            problems.extend(map(identify_cause, list_main_causes(event)))
     noticed = (x for x in problems if not is_unnoticed(evidence, *x))
     return list(dict.fromkeys((*evidence.obstacles, *noticed)))
 

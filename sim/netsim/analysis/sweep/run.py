@@ -23,7 +23,13 @@ from netsim.analysis.sweep.sensitivity import (
     rank_parameters_by_influence,
     sample_unit_cube,
 )
-from netsim.analysis.sweep.spec import PointSettings, SweepSpec, apply_point, read_sweep_file
+from netsim.analysis.sweep.spec import (
+    PointSettings,
+    SweepSpec,
+    apply_point,
+    read_sweep_file,
+    read_sweep_mapping,
+)
 from netsim.analysis.sweep.worker import reject_failed_point, simulate_point
 from netsim.core.errors import CrashError, EngineError, WorkerDiedError
 from netsim.core.garbage import collect_garbage_if_grown
@@ -41,7 +47,7 @@ PointCallback = Callable[[SweepData, SweepPoint], None]
 
 
 def sweep(
-    file: str | os.PathLike[str],
+    file: str | os.PathLike[str] | Mapping[str, object],
     *,
     overrides: Mapping[str, object] | Overrides | None,
     seed: int | None,
@@ -55,7 +61,7 @@ def sweep(
     on_point: PointCallback | None = None,
 ) -> SweepData:
     """Simulate all points of a sweep file. `netsim.sweep` documents the arguments."""
-    spec = read_sweep_file(file)
+    spec = read_sweep_mapping(file) if isinstance(file, Mapping) else read_sweep_file(file)
     engine = resolve_engine(engine)
     base = Overrides.coerce(overrides)
     _check_override_paths(spec, base)

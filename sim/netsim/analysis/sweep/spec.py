@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import math
 import os
 from collections.abc import Mapping
@@ -35,12 +36,14 @@ from netsim.scenario.problems import (
     shorten_text,
     suggest_valid_names,
 )
-from netsim.scenario.text_files import read_text
+from netsim.scenario.text_files import raise_scenario_error, read_text
 from netsim.scenario.version_text import is_version_path, keep_version_text
 from netsim.scenario.yaml_tree import YamlNode, parse_yaml
 
 #: A path that starts with this creates an entry, as `--add` does.
 ADD_PREFIX = "+"
+#: Stands in for the name of the file in the problems of a mapping.
+_MAPPING_NAME = "<sweep>"
 #: The JSON Schema of each key in the `sweep` section.
 _SCHEMA_BY_KEY = build_sweep_schema()["properties"]["sweep"]["properties"]
 
@@ -112,7 +115,40 @@ def read_sweep_file(path: str | os.PathLike[str]) -> SweepSpec:
     scope = FileScope(os.path.dirname(file))
     if refused := list(check_named_files(tree, scope, ("sweep", "scenario"))):
         raise ScenarioError([*problems, *refused])
-    spec = _SweepReader(tree, problems).read(Path(file).parent)
+    return _read_tree(tree, Path(file).parent, problems)
+
+
+def read_sweep_mapping(settings: Mapping[str, object]) -> SweepSpec:
+    """Validate a sweep that is given as Python values. Its paths are those of a command line.
+
+    Raises:
+        ScenarioError: The sweep or its scenario is invalid. The exception lists every problem.
+    """
+    document = settings if "sweep" in settings else {"sweep": settings}
+    problems: list[Problem] = []
+    try:
+        text = json.dumps(document, default=_to_plain_value, ensure_ascii=False)
+    except (TypeError, ValueError) as error:
+        raise_scenario_error(_MAPPING_NAME, "WRONG_TYPE", str(error))
+    tree = keep_version_text(parse_yaml(text, _MAPPING_NAME, problems))
+    return _read_tree(tree, Path(), problems)
+
+
+def _to_plain_value(value: Any) -> object:
+    if isinstance(value, os.PathLike):
+        return os.fspath(value)
+    if isinstance(value, Mapping):
+        return dict(value)
+    if hasattr(value, "tolist"):
+        return value.tolist()
+    if isinstance(value, range):
+        return list(value[: MAX_SWEEP_POINTS + 1])
+    raise TypeError(f"expected a string, number, list or mapping, got a {type(value).__name__}")
+
+
+def _read_tree(tree: YamlNode, directory: Path, problems: list[Problem]) -> SweepSpec:
+    file = tree.file
+    spec = _SweepReader(tree, problems).read(directory)
     if spec is None or problems:
         raise ScenarioError(
             sorted(dict.fromkeys(problems), key=lambda p: (p.file != file, p.line, p.col))

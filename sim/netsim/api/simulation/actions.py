@@ -233,6 +233,10 @@ class FaultAndOperationMethods(ABC):
         """Let a node's hypervisor take the fraction `share` of its CPU time, by default 0.5."""
         self._inject("steal", node, duration_s, share=share)
 
+    def freeze(self, node: str, *, duration_s: float | None = None) -> None:
+        """Let a node hang: its CPUs stop, and its links stay up."""
+        self._inject("freeze", node, duration_s)
+
     def slow_disk(
         self,
         node: str,

@@ -12,6 +12,7 @@ from netsim.core.formatting import (
 )
 from netsim.report.messages import render
 from netsim.report.presentation.causes import describe_causes
+from netsim.report.presentation.incident import describe_failure_period
 from netsim.report.presentation.phases import add_longest_phase
 from netsim.report.presentation.phrases import format_seconds
 from netsim.report.presentation.placement import describe_final_state
@@ -43,6 +44,7 @@ WORK_NOUNS = {"workload": "request", "async_call": "asynchronous call", "queue":
 # Nouns for the most common faults and operations. The others are quoted from the scenario.
 _NOUN_BY_EVENT_KIND = {
     "crash": "crash",
+    "freeze": "freeze",
     "oom_kill": "out-of-memory crash",
     "drain": "drain",
     "activate": "activation",
@@ -183,6 +185,7 @@ def describe_events(result: ResultData) -> EventsView | None:
         if (effects := describe_job_and_session_effects(event))
     ]
     for event in events:
+        notes += describe_failure_period(result, event, refer_to_event(result, event))
         notes += _describe_joint_failures(result, event)
     notes += map(render, list_bugs_fixed_in_later_releases(result.setup.docker))
     runs = result.manifest.runs

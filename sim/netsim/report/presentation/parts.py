@@ -15,6 +15,7 @@ PART_BY_STEP = {
     "capacity_range": "the effect of the assumptions on the max load",
     "cure": "a change that meets the thresholds",
     "event_fixes": "changes for the scenario's own faults",
+    "further_changes": "further changes",
     "other_values": "the other values of the defaults",
     "figures": "figures for some failures",
     "failure_fix": "changes that help in further failures",

@@ -25,6 +25,7 @@ from netsim.report.presentation.causes import MAX_NEGLIGIBLE_ERROR_RATE
 from netsim.report.presentation.events import format_recovery_outcome, refer_to_event
 from netsim.report.presentation.failure_matrix import describe_outcome, find_shown_row
 from netsim.report.presentation.findings import list_findings
+from netsim.report.presentation.incident import describe_weaker_changes
 from netsim.report.presentation.parts import PART_BY_STEP, describe_missing_parts
 from netsim.report.presentation.phrases import format_max_load, round_to_two_digits, to_sentence
 from netsim.report.presentation.real_settings import list_real_settings
@@ -40,6 +41,7 @@ from netsim.results.result import ResultData
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.summary import Performance, Recommendation
+from netsim.results.schema.thresholds import ThresholdResult
 
 # A figure that gets worse by less than this factor is probably noise, not a trade-off.
 MIN_WORSENING_FACTOR_FOR_TRADE_OFF = 1.05
@@ -112,6 +114,7 @@ def list_recommendation_notes(result: ResultData) -> list[str]:
         elif each.source == "thresholds" and result.summary.recommendations:
             reason = f"For the failed thresholds: {reason}"
         texts.append(reason)
+    texts += describe_weaker_changes(result)
     if _has_unsolved_goal(result):
         texts.append("To search for a patch that passes, run `netsim fix` with the same goals.")
     texts += _describe_skipped_steps(result)
@@ -192,6 +195,7 @@ def describe_recommendation(
         for each in _iter_recommendation_effects(result, recommendation)
         if each.before != each.after
     ]
+    effects.sort(key=lambda each: each.is_trade_off)  # What it improves comes first.
     if condition := _format_condition(result, recommendation):
         for index in [i for i, each in enumerate(effects) if condition in each.label][1:]:
             effect = effects[index]
@@ -280,7 +284,14 @@ def _iter_threshold_effects(
 ) -> Iterator[RecommendationEffect]:
     for old, new in zip(before.thresholds, after.thresholds, strict=False):
         values = [format_quantity(each.value, each.unit) for each in (old, new)]
-        yield RecommendationEffect(old.metric + condition, values[0], values[1], not is_missed(old))
+        is_worse = not is_missed(old) or (is_missed(new) and _is_further_from_limit(new, old))
+        yield RecommendationEffect(old.metric + condition, values[0], values[1], is_worse)
+
+
+def _is_further_from_limit(check: ThresholdResult, other: ThresholdResult) -> bool:
+    if check.value is None or other.value is None:
+        return False
+    return _is_clearly_higher(abs(check.value - check.limit), abs(other.value - other.limit))
 
 
 def _format_failed_requests(row: FailureImpact | None, count: float) -> str:

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from difflib import get_close_matches
 from typing import NamedTuple
 
-from netsim.core.data_files import find_manual
+from netsim.core.data_files import find_manual, load_data_table
 from netsim.core.grouping import group_by_key
 from netsim.report.reference import (
     PAGE_BY_KIND,
@@ -72,6 +72,15 @@ def find_entries(name: str, entries: Sequence[Entry]) -> list[Entry]:
         return not is_exact(entry), len(set(parts) - set(own)), len(own)
 
     return sorted((each for each in entries if is_exact(each) or _fits(parts, each)), key=rank)
+
+
+def find_related_entries(word: str, entries: Sequence[Entry]) -> list[Entry]:
+    """Return the entries for an everyday word, such as "hang"."""
+    spelling = ".".join(_split(word)).replace("_", " ")
+    forms = {spelling, *(spelling.removesuffix(end) for end in ("s", "es", "ed", "ing"))}
+    table = load_data_table("everyday_words.yaml")
+    names = [name for name, words in table.items() if not forms.isdisjoint(words)]
+    return [each for name in names for each in entries if each.name == name]
 
 
 def suggest_names(name: str, entries: Sequence[Entry]) -> list[str]:

@@ -27,6 +27,7 @@ from netsim.results.impact.outcome import (
     summarize_interruptions,
 )
 from netsim.results.impact.recovery import get_fault_and_next_fault_times_ps, list_recoveries
+from netsim.results.metrics.failure_period import measure_failure_period
 from netsim.results.metrics.phases import find_longest_phase, find_typical_run, measure_phases
 from netsim.results.records.run_record import (
     FAILOVER_MILESTONES,
@@ -141,6 +142,7 @@ def summarize_event(
             )
         ),
         failed_requests=failed_requests,
+        failure_period=measure_failure_period(runs, index, impacts),
         joint_failures=_count_joint_failures(runs, impacts),
         harms=tuple(_summarize_harms(impacts)),
         **summarize_interruptions(impacts),

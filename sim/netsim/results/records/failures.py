@@ -76,6 +76,7 @@ class FailedRequests(NamedTuple):
         events: The index in `RunRecord.failovers` of the event that caused them, and that of a
             second one if it took both. Empty if the cause leads to none, or the run has only one.
         abandoned_at: The service that was busy with requests whose clients had left, or "".
+        silent_callees: The services from which some of them got nothing on an open connection.
     """
 
     workload: str
@@ -91,6 +92,7 @@ class FailedRequests(NamedTuple):
     events: tuple[int, ...] = ()
     abandoned_at: str = ""
     ejects_task: bool = False
+    silent_callees: tuple[str, ...] = ()
 
     @property
     def grows_with_load(self) -> bool:

@@ -21,6 +21,19 @@ class JointFailures(ResultModel):
     """Their number per run. The other event does not count them."""
 
 
+class FailurePeriod(ResultModel):
+    """When the failed requests of an event were sent, as means over the runs."""
+
+    during: RoundedFloat
+    """Those sent while the fault lasted, or else until the swarm had settled."""
+    after: RoundedFloat
+    """Those sent later."""
+    event_s: RoundedFloat | None
+    """The length of the first period. Null if it outlasted a run."""
+    span_s: RoundedFloat
+    """The time from the first to the last, however few failed in between."""
+
+
 class FailoverMetrics(OtherWork, ExplainedEvent):
     """The recovery from one fault or operation. Milestones are in seconds after `at_s`."""
 
@@ -71,6 +84,8 @@ class FailoverMetrics(OtherWork, ExplainedEvent):
     the earlier error rate. It includes requests that never get a response, and those that blocked
     users of a closed loop did not send. A failure whose cause leads to no event counts toward the
     latest one before it."""
+    failure_period: FailurePeriod | None = None
+    """When they were sent. Null if there are none."""
     joint_failures: tuple[JointFailures, ...] = ()
     """Those of them that also needed another event, as when each took some tasks of a service."""
     total_failures: int

@@ -34,6 +34,7 @@ StepName = Literal[
     "capacity_range",
     "cure",
     "event_fixes",
+    "further_changes",
     "other_values",
     "figures",
     "failure_fix",
@@ -348,6 +349,17 @@ class UntriedChange(ResultModel):
     """Why it was not simulated."""
 
 
+class SimulatedChange(ResultModel):
+    """A change that was simulated for an incident, but is not recommended."""
+
+    title: Message
+    """The change, as an instruction."""
+    set: dict[str, str]
+    """The change as values for --set, by path."""
+    failed_requests: RoundedFloat
+    """What still failed with it, as in `Performance`."""
+
+
 class Problem(ResultModel):
     """Something that harms users, or would under a condition."""
 
@@ -374,6 +386,8 @@ class Problem(ResultModel):
     """Why a search found none."""
     untried_changes: tuple[UntriedChange, ...] = ()
     """The changes that the search has ruled out without a run."""
+    other_changes: tuple[SimulatedChange, ...] = ()
+    """For an incident of `--event`: the other changes that were simulated, the best first."""
     untested_cure: UntestedChange | None = None
     """Only in stored results: a change that was named without a simulation."""
     client_change: Recommendation | None = None

@@ -12,6 +12,7 @@ from netsim.simulation.controlplane.faults.operations import OperationRunner
 from netsim.simulation.controlplane.faults.power import NodePower
 from netsim.simulation.controlplane.kv.cluster import KvCluster
 from netsim.simulation.controlplane.plain_hosts import PlainHosts
+from netsim.simulation.controlplane.recovery.failover_timeline import FailoverRecord
 from netsim.simulation.controlplane.reporting.outcomes import (
     collect_final_services,
     evaluate_recovery_outcomes,
@@ -101,10 +102,19 @@ def collect_failovers(swarm: SwarmCluster) -> list[RecordedEvent]:
                 "services": record.affected_services,
                 "at_s": record.at_ps / PS_PER_S,
                 **{name: record.milestone_times_s.get(name) for name in names},
+                **_describe_end(record),
             },
         )
         for record in swarm.failovers.records
     ]
+
+
+def _describe_end(record: FailoverRecord) -> dict[str, float | None]:
+    if record.is_fault_active:
+        return {"ended_s": None}
+    if record.fault_ended_at_ps is None:
+        return {}
+    return {"ended_s": (record.fault_ended_at_ps - record.at_ps) / PS_PER_S}
 
 
 def collect_backend_removal_times(swarm: SwarmCluster) -> list[dict[str, float]]:

@@ -13,7 +13,7 @@ from netsim.simulation.dataplane.failures.history import TaskHistory, TaskLife
 from netsim.simulation.dataplane.failures.named import NamedFailure
 from netsim.simulation.dataplane.failures.names import Call, RowNames
 from netsim.simulation.dataplane.tables import NEVER, RunState
-from netsim.simulation.dataplane.tables.failures import Reason
+from netsim.simulation.dataplane.tables.failures import ConnectionPhase, Reason
 
 _NODE_REASONS = (
     Reason.NODE_DOWN,
@@ -31,6 +31,15 @@ _NODE_REASONS = (
 _LINK_REASONS = (Reason.LINK_DOWN, Reason.PACKET_LOSS, Reason.LINK_FULL, Reason.LINK_DELAY)
 #: A frozen node drops nothing at first, so to its peers it looks like one of these.
 _FREEZE_SYMPTOMS = (Reason.SLOW_NETWORK, Reason.DNS, Reason.RING_FULL, Reason.CPU)
+#: With these, neither a response nor a reset comes back.
+_SILENT_REASONS = (
+    Reason.NODE_DOWN,
+    Reason.PARTITION,
+    Reason.BLOCKED,
+    Reason.LINK_DOWN,
+    Reason.NO_SERVER_ENTRY,
+    Reason.NO_CALLER_ENTRY,
+)
 
 
 class RecordedReason(NamedTuple):
@@ -95,6 +104,13 @@ class Failure:
             return self.names.get_server(row.queue_place_id).worker_pool.name
         return self.link or self.node or (server.name if server else self.call.callee)
 
+    @property
+    def is_on_silent_connection(self) -> bool:
+        """Whether the call used an open connection to a task from which nothing came back."""
+        is_open = self.row.connection_phase == ConnectionPhase.ESTABLISHED
+        is_silent = self.frozen_node or self.row.reason in _SILENT_REASONS
+        return bool(is_open and is_silent and self.call.server)
+
     def blame(
         self,
         code: CauseCode,
@@ -119,8 +135,9 @@ class Failure:
     def _find_frozen_node(self) -> str:
         if self.row.reason not in _FREEZE_SYMPTOMS:
             return ""
-        return next(filter(self._was_frozen, [self.node] if self.node else self.call.nodes), "")
+        return next(filter(self.was_frozen, [self.node] if self.node else self.call.nodes), "")
 
-    def _was_frozen(self, node: str) -> bool:
+    def was_frozen(self, node: str) -> bool:
+        """Return whether a node got no CPU time while the request waited."""
         stolen = self.history.find_peak_steal(node, self.waiting_since_ps)
         return bool(stolen) and load_swarm_constants().is_machine_frozen(stolen)

@@ -58,6 +58,7 @@ class FailureLog:
         self._names = RowNames(builder)
         self._stats = builder.topology.request_stats
         self._numbers: dict[NamedFailure, int] = {}
+        self._silent_callees: dict[int, set[str]] = {}  # By the number of a failure.
         # Valid until the history changes.
         self._number_by_hash: dict[int, int] = {}
         self._change_count = 0
@@ -139,8 +140,10 @@ class FailureLog:
         )
         for first, key in sorted(zip(firsts.tolist(), hashes.tolist(), strict=True)):
             if key not in known:
-                named = name_failure(self._resolve(run, rows[first], int(times_ps[first])))
-                known[key] = self._numbers.setdefault(named, len(self._numbers))
+                failure = self._resolve(run, rows[first], int(times_ps[first]))
+                known[key] = self._numbers.setdefault(name_failure(failure), len(self._numbers))
+                if failure.is_on_silent_connection:
+                    self._silent_callees.setdefault(known[key], set()).add(failure.call.callee)
         return np.array([known[key] for key in hashes.tolist()], np.int64)[inverse]
 
     def _resolve(self, run: RunState, row: Int64Array, time_ps: int) -> Failure:
@@ -178,6 +181,7 @@ class FailureLog:
             rows = [tallies[key].sample for key in direct or keys]
             cause = refine(root)
             is_at_node = cause.link is not None or cause.where in self._names.topology.model.nodes
+            silent = (self._silent_callees.get(self._numbers[x], ()) for x, _ in keys)
             records.append(
                 FailedRequests(
                     workload=root.workload,
@@ -193,6 +197,7 @@ class FailureLog:
                     is_backlog=root.is_backlog,
                     events=indexes,
                     abandoned_at=root.abandoned_at,
+                    silent_callees=tuple(sorted(set[str]().union(*silent))),
                 )
             )
         return records

@@ -44,11 +44,30 @@ def explain_unavailable_task(failure: Failure) -> NamedFailure | None:
             ejects_task=_ejects_task(failure),
         )
     server = failure.call.server
+    if server and _keeps_connection_to_frozen_task(failure):
+        setting = _find_client_setting(failure, Mechanism.DEAD_CONNECTION)
+        return _explain_dead_connection(failure)._replace(task=server.name, client_setting=setting)
     life = failure.life
     is_starting = failure.time_ps < life.listening_ps and life.stopped_ps == NEVER
     if server and is_starting and failure.row.reason in (Reason.WORKERS, Reason.BACKLOG):
         return _explain_startup(failure, server.task.spec)
     return None
+
+
+def _keeps_connection_to_frozen_task(failure: Failure) -> bool:
+    """Return whether an overlay entry is missing only because Swarm has given up a frozen node."""
+    server = failure.call.server
+    has_no_entry = failure.row.reason == Reason.NO_SERVER_ENTRY and failure.is_on_silent_connection
+    return bool(server and has_no_entry and failure.was_frozen(server.node))
+
+
+def _explain_dead_connection(failure: Failure) -> NamedFailure:
+    client, caller, service, _, _ = failure.call
+    has_timeout = client.spec.timeout is not None
+    text = message(
+        "impact.dead_connection", caller=caller, service=service, has_timeout=has_timeout
+    )
+    return failure.blame(CauseCode.DEAD_CONNECTION, service, text, Mechanism.DEAD_CONNECTION)
 
 
 def _find_client_setting(failure: Failure, mechanism: Mechanism | None) -> str | None:
@@ -184,15 +203,7 @@ def _explain_outdated_caller(failure: Failure) -> NamedFailure | None:
         return failure.blame(CauseCode.STALE_BACKENDS, service, text)
     if phase == ConnectionPhase.ESTABLISHED:
         if life.lost_node and is_removed and client.discovery_interval_ps is None:
-            text = message(
-                "impact.dead_connection",
-                caller=caller,
-                service=service,
-                has_timeout=client.spec.timeout is not None,
-            )
-            return failure.blame(
-                CauseCode.DEAD_CONNECTION, service, text, Mechanism.DEAD_CONNECTION
-            )
+            return _explain_dead_connection(failure)
         if not life.lost_node:
             return None
     if _chooses_tasks(client):

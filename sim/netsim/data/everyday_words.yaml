@@ -1,0 +1,22 @@
+# What `netsim explain` also shows for a word that operators use: names, and the words that lead to them.
+# A word may have -s, -es, -ed or -ing at its end.
+
+faults.freeze: [hang, hung, freeze, froze, frozen, freezing, stuck, unresponsive, stall, node hang, lockup]
+faults.pause_daemon: [hang, hung, stuck, dockerd hang]
+dead_connection: [hang, hung, half open, stale connection, grpc]
+faults.crash: [outage, down, node down, power cut, power loss, die, died, dead]
+faults.partition: [split brain, netsplit, network split]
+faults.link: [packet loss, lag, slow network]
+faults.flap: [flapping, flaky]
+faults.steal: [noisy neighbor, noisy neighbour]
+faults.degrade_task: [slow, sick, brownout, flaky]
+faults.reboot: [restart, maintenance]
+operations.drain: [maintenance]
+operations.update: [deploy, deployment, rollout, release, upgrade]
+--event: [outage, incident, postmortem, replay]
+Outage: [downtime, down]
+cpu_limit: [throttle, throttled, throttling]
+memory: [oom, out of memory, leak]
+services.NAME.calls.client: [grpc, library, driver]
+networks.NAME.encrypted: [encrypt, encryption, ipsec, esp]
+Max load: [capacity, throughput limit]

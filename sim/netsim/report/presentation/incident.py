@@ -1,0 +1,52 @@
+"""Report text for a replayed incident: when requests failed, and the changes that did not help."""
+
+from __future__ import annotations
+
+from netsim.core.criteria import MAX_ERROR_RATE
+from netsim.core.formatting import format_percent, join_with_conjunction
+from netsim.report.messages import render
+from netsim.report.presentation.phrases import format_seconds
+from netsim.report.presentation.view import Essential
+from netsim.results.result import ResultData
+from netsim.results.schema.failovers import FailoverMetrics
+
+#: The error duration needs a note if it is less than this share of the time with failures.
+MIN_COVERED_SHARE = 0.8
+#: A shorter difference is within the steps in which failures are counted.
+MIN_UNCOVERED_S = 3
+MAX_LISTED_CHANGES = 4
+
+
+def describe_failure_period(result: ResultData, event: FailoverMetrics, name: str) -> list[str]:
+    """Say what the error duration leaves out and, for an incident, when requests failed."""
+    period = event.failure_period
+    if period is None or not round(event.failed_requests):
+        return []
+    sentences = []
+    command = result.manifest.command
+    if command and command.events and period.event_s is not None:
+        during = round(period.during)
+        sentences.append(
+            f"{during:,} requests failed during {name} ({format_seconds(period.event_s)}), "
+            f"and {round(event.failed_requests) - during:,} after it."
+        )
+    outage_s = event.outage_s.value or 0.0
+    if outage_s < min(MIN_COVERED_SHARE * period.span_s, period.span_s - MIN_UNCOVERED_S):
+        sentences.append(
+            f"The failures of {name} spread over {format_seconds(period.span_s)}. The error "
+            f"duration leaves out the time in which under {format_percent(MAX_ERROR_RATE)} "
+            "of the requests failed."
+        )
+    return [Essential(" ".join(sentences))] if sentences else []
+
+
+def describe_weaker_changes(result: ResultData) -> list[str]:
+    """List the changes that were simulated for an incident but not recommended, the best first."""
+    texts = [
+        f"{render(change.title)} ({change.failed_requests:,.0f} failed)"
+        for problem in result.summary.problems
+        if not (problem.reason and problem.reason.params.get("tried"))  # That lists them.
+        for change in problem.other_changes
+    ]
+    listed = join_with_conjunction(texts, limit=MAX_LISTED_CHANGES)
+    return [f"Also simulated: {listed}."] if texts else []

@@ -1,0 +1,106 @@
+"""Reads the faults and operations that `--event` writes as `VERB=TARGET[,KEY=VALUE...]`.
+
+Only the commas and equals signs are this module's. The scenario's own parser reads the rest.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from dataclasses import replace
+
+from netsim.core.time_units import PS_PER_S
+from netsim.scenario.loader import EventListKey, add_event, override_input
+from netsim.scenario.problems import Problem, ScenarioError
+from netsim.scenario.schema.events import OperationSpec
+from netsim.scenario.schema.fault_spec import FaultSpec
+from netsim.scenario.schema.root import Scenario
+from netsim.scenario.validation.collector import DriverCheckerFactory
+from netsim.scenario.writing import format_exact_seconds, format_flow_yaml
+from netsim.scenario.yaml_tree import parse_yaml
+
+INCIDENT_VERBS = (*FaultSpec.verbs, *OperationSpec.verbs)
+#: The time before an incident shows the usual service.
+DEFAULT_START = "5s"
+#: The events are validated with this duration, because the real one depends on them.
+_LONGEST_RUN_PS = 86_400 * PS_PER_S
+
+
+def get_verb(text: str) -> str:
+    """Return the first key of an option."""
+    return re.split("[=,]", text)[0].strip()
+
+
+def replace_events(
+    scenario: Scenario, texts: Sequence[str], driver_checks: DriverCheckerFactory
+) -> Scenario:
+    """Return a scenario with these events in place of those that it has in the measured time.
+
+    The caller must give it a duration with `with_duration`.
+
+    Raises:
+        ScenarioError: An event is invalid. The exception lists every problem.
+    """
+    changed = with_duration(_drop_events(scenario), _LONGEST_RUN_PS)
+    problems: list[Problem] = []
+    for text in texts:
+        origin = f"--event {text}"
+        key: EventListKey = "faults" if get_verb(text) in FaultSpec.verbs else "operations"
+        try:
+            changed = add_event(changed, key, _parse_entry(text, origin), origin, driver_checks)
+        except ScenarioError as error:
+            problems += (replace(each, line=0, col=0) for each in error.problems)
+    if problems:
+        raise ScenarioError(problems)
+    return changed
+
+
+def with_duration(scenario: Scenario, duration_ps: int) -> Scenario:
+    """Return a copy whose values and input have this duration, and the same warm-up."""
+    times_ps = {"duration": duration_ps, "warmup": scenario.warmup_ps}
+    texts = {key: format_exact_seconds(time_ps) for key, time_ps in times_ps.items()}
+    return override_input(scenario, texts).model_copy(update=times_ps)
+
+
+def _drop_events(scenario: Scenario) -> Scenario:
+    """Keep only the standing faults and the events of the warm-up, which describe the swarm."""
+    for key in ("faults", "operations"):
+        events = getattr(scenario, key)
+        kept = [i for i, x in enumerate(events) if x.at < 0 or getattr(x, "is_standing", False)]
+        if len(kept) < len(events):
+            written = scenario.to_input_data(key)
+            scenario = override_input(scenario, {key: format_flow_yaml([written[i] for i in kept])})
+            scenario = scenario.model_copy(update={key: tuple(events[i] for i in kept)})
+    return scenario
+
+
+def _parse_entry(text: str, origin: str) -> dict[str, object]:
+    """Return the entry of `faults` or `operations`. A key without a value is true."""
+    problems: list[Problem] = []
+    entry: dict[str, object] = {}
+    for pair in _split_pairs(text):
+        key, has_value, value = (each.strip() for each in pair.partition("="))
+        if key in entry:
+            reason = f'duplicate key "{key}"'
+            problems.append(Problem(origin, 0, 0, "DUPLICATE_KEY", key, reason, "remove one"))
+        if not has_value and (entry or key in ("registry_down", "switch_down")):
+            entry[key] = True
+        elif value.startswith("*"):  # A pattern of nodes, and no alias.
+            entry[key] = value
+        else:
+            entry[key] = parse_yaml(value, origin, problems).to_python() if value else None
+    if problems:
+        raise ScenarioError(problems)
+    return {"at": DEFAULT_START} | entry
+
+
+def _split_pairs(text: str) -> list[str]:
+    pairs = [""]
+    depth = 0
+    for character in text:
+        depth += (character in "[{") - (character in "]}")
+        if character == "," and not depth:
+            pairs.append("")
+        else:
+            pairs[-1] += character
+    return [each for each in pairs if each.strip()]

@@ -1,0 +1,156 @@
+"""`--event` with a fault or an operation."""
+
+from functools import cache
+
+import pytest
+
+import netsim
+from netsim.analysis.answer.incident import replay_incident
+from netsim.analysis.failures.selection import is_incident
+from netsim.analysis.loading import loads
+from netsim.analysis.recommend.catalog import explain_lack_of_change
+from netsim.core.time_units import PS_PER_S
+from netsim.network.build import build_model
+from netsim.report.presentation.incident import describe_failure_period
+from netsim.results.schema.base import SampledEstimate
+
+SWARM = """netsim: 1
+runs: 1
+duration: 2s
+nodes: {manager: {role: manager}, worker: {count: 4}}
+services:
+  api:
+    ports: ["80:8000"]
+    placement: {constraints: [node.role == manager]}
+    calls:
+      - {to: tasks.pricing, client: grpcio, client_options: {lb_policy: round_robin}, timeout: 1s}
+  pricing:
+    replicas: 4
+    placement: {constraints: [node.role == worker]}
+    work: {cpu: 2ms}
+outside: {load_balancer: {nodes: manager}}
+load:
+  users: {from: outside, to: "api:80", rate: 20/s, timeout: 5s}
+thresholds: [users.errors < 5%]
+"""
+KEEPALIVE = "services.api.calls[0].client_options.keepalive_time"
+
+
+def replay(*events, overrides=None):
+    return replay_incident(build_model(loads(SWARM, overrides=overrides)), events)
+
+
+@cache
+def run_freeze():
+    return netsim.run(loads(SWARM), events=["freeze=worker-1,for=90s"], effort="quick")
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("freeze=worker-1", True),
+        ("drain=worker-1", True),
+        ("update={api: {force: true}}", True),
+        ("drain", False),
+        ("drain=*", False),
+        ("update=api", False),
+        ("node=worker-1", False),
+    ],
+)
+def test_rows_of_the_matrix_keep_their_form(text, expected):
+    assert is_incident(text, build_model(loads(SWARM))) is expected
+
+
+@pytest.mark.parametrize(
+    ("text", "written"),
+    [
+        ("freeze=worker-1, for = 90s", "freeze: worker-1, for: 90s, at: 5s"),
+        ("partition=[[worker-1, worker-2]],at=1s", "partition: [[worker-1, worker-2]], at: 1s"),
+        ("link=worker-*,loss=5%,one_way", "link: worker-*, loss: 5%, one_way: true, at: 5s"),
+        ("registry_down", "registry_down: true, at: 5s"),
+    ],
+)
+def test_event_is_the_entry_that_a_scenario_would_have(text, written):
+    expected = loads(SWARM, overrides={"duration": "9s", "faults": f"[{{{written}}}]"})
+
+    assert replay(text).faults == expected.faults
+
+
+def test_incident_replaces_the_events_but_not_the_standing_faults():
+    faults = "[{link: worker-2, loss: 1%}, {at: 1s, crash: worker-3}]"
+
+    scenario = replay("scale={pricing: 2}", overrides={"faults": faults})
+
+    assert [fault.verb for fault in scenario.faults] == ["link"]
+    assert [each.scale for each in scenario.operations] == [{"pricing": 2}]
+
+
+def test_run_outlasts_the_fault_unless_its_duration_is_set():
+    assert replay("freeze=worker-1,for=90s").duration > 105 * PS_PER_S
+    assert replay("freeze=worker-1", overrides={"duration": "9s"}).duration == 9 * PS_PER_S
+    with pytest.raises(netsim.ScenarioError):
+        replay("freeze=worker-1,at=10s", overrides={"duration": "9s"})
+
+
+def test_all_problems_name_their_option():
+    with pytest.raises(netsim.ScenarioError) as caught:
+        replay("freeze=worker-9", "crash=worker-1,fr=1s")
+
+    assert [(each.file, each.code) for each in caught.value.problems] == [
+        ("--event freeze=worker-9", "UNKNOWN_NODE"),
+        ("--event crash=worker-1,fr=1s", "UNKNOWN_KEY"),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("service", "code"),
+    [("{image: redis, storage: none}", "incident.one_copy"), ("{}", "no_change.one_task")],
+)
+def test_second_replica_is_not_named_for_a_broker(service, code):
+    scenario = loads(SWARM, overrides=netsim.Overrides(add={"services.jobs": service}))
+
+    assert explain_lack_of_change(scenario, [("single_replica", "jobs")]).code == code
+
+
+@pytest.mark.full
+def test_frozen_node_fails_its_share_of_the_calls_while_it_is_frozen():
+    (event,) = run_freeze().failovers
+
+    # One of four tasks, at 20 req/s for 90 s. The tolerance is three standard deviations.
+    assert event.failure_period.during == pytest.approx(450, abs=64)
+    assert event.failure_period.after < 10
+    assert event.failure_period.event_s == 90
+
+
+@pytest.mark.full
+def test_changes_are_in_the_order_of_their_savings_and_include_the_keepalive():
+    recommendations = run_freeze().summary.recommendations
+
+    left = [each.after.failed_requests for each in recommendations]
+    assert left == sorted(left)
+    keepalive = next(each for each in recommendations[:2] if KEEPALIVE in each.set)
+    assert keepalive.after.failed_requests < keepalive.before.failed_requests / 5
+
+
+@pytest.mark.full
+def test_error_duration_says_when_it_leaves_failures_out():
+    result = run_freeze()
+    (event,) = result.failovers
+    sporadic = event.model_copy(update={"outage_s": SampledEstimate.from_samples([5.0])})
+
+    whole, partial = (describe_failure_period(result, x, "it")[0] for x in (event, sporadic))
+
+    assert partial.startswith(whole)
+    assert partial != whole
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(
+    "fault", ["steal: worker-1, share: 100%", "link_down: worker-1", "partition: [[worker-1]]"]
+)
+def test_silent_connections_get_a_keepalive_whatever_the_fault(fault):
+    overrides = {"duration": "130s", "faults": f"[{{at: 5s, for: 90s, {fault}}}]"}
+
+    result = netsim.run(loads(SWARM, overrides=overrides), effort="quick", failure_matrix=False)
+
+    assert KEEPALIVE in result.summary.recommendations[0].set
