@@ -2,6 +2,7 @@
 
 import pytest
 
+from netsim.analysis.hardware.catalog import MachineType
 from netsim.analysis.loading import loads
 from netsim.network.path.routes import build_link_specs_by_resource_name
 from netsim.scenario.schema.nodes import NodeGroup
@@ -42,6 +43,17 @@ def test_other_groups_are_on_the_providers_network_unless_they_have_their_own_mt
     )
 
     assert model.nodes["db-1"].nic.mtu == mtu_bytes
+
+
+@pytest.mark.parametrize(("own", "mtu_bytes"), [("", 1460), ("nic: {mtu: 1400}", 1400)])
+def test_plan_moves_a_group_to_the_network_of_its_new_type(own, mtu_bytes):
+    scenario = model_of(f"nodes: {{m: {{role: manager, {NITRO_6}, {own}}}}}").scenario
+    spec = NodeGroup.model_validate({"machine": "gcp/n4-standard-2"})
+
+    group = MachineType("n4", spec, spec.price).apply_to(scenario, "m").nodes["m"]
+
+    assert (group.nic.mtu, group.nic.flow_rate, group.resolver.qps) == (mtu_bytes, None, None)
+    assert vars(group.firewall) == vars(spec.firewall)
 
 
 def test_azure_resolver_takes_1000_queries_per_second():

@@ -12,7 +12,7 @@ from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
 from netsim.core.prices import Price
 from netsim.scenario.file_scope import COMMAND_LINE
-from netsim.scenario.instance_types import load_machine_catalog
+from netsim.scenario.instance_types import get_provider_mtu_bytes, load_machine_catalog
 from netsim.scenario.problems import Problem, ScenarioError, suggest_valid_names
 from netsim.scenario.schema.nodes import NodeGroup
 from netsim.scenario.schema.root import Scenario
@@ -22,6 +22,12 @@ from netsim.scenario.yaml_tree import parse_yaml
 
 #: The node group keys that a machine type replaces, apart from `nic`.
 MACHINE_KEYS = ("machine", "cores", "cpu_baseline", "cpu_model", "memory", "price")
+#: The keys that describe a provider's network.
+_PROVIDER_KEYS = {
+    "nic": ("mtu", "inbound_rate", "flow_rate"),
+    "resolver": ("qps",),
+    "firewall": ("idle_timeout", "connections", "internet_pps"),
+}
 DEFAULT_CURRENCY = "USD"
 
 
@@ -39,15 +45,23 @@ class MachineType(NamedTuple):
     def apply_to(self, scenario: Scenario, group: str) -> Scenario:
         """Return a copy of the scenario in which a node group runs on this machine type.
 
-        The group keeps the NIC settings that the type does not give, such as the MTU.
+        It moves to the type's provider, but keeps its own values for that network, such as the MTU.
         """
         if self.change:
             return self.change.apply_to(scenario)
         old = scenario.nodes[group]
         nic = self.spec.nic
         nic_values = {key: getattr(nic, key) for key in ("burst", *nic.model_fields_set)}
+        if nic.mtu == get_provider_mtu_bytes(self.spec.machine):
+            del nic_values["mtu"]
         values = {key: getattr(self.spec, key) for key in MACHINE_KEYS}
-        new = old.model_copy(update=values | {"nic": old.nic.model_copy(update=nic_values)})
+        usual = NodeGroup.model_validate({"machine": old.machine})
+        for name, keys in _PROVIDER_KEYS.items():
+            own, before, after = (getattr(each, name) for each in (old, usual, self.spec))
+            given = (key for key in keys if getattr(own, key) == getattr(before, key))
+            moved = {x: getattr(after, x) for x in given if getattr(after, x) != getattr(own, x)}
+            values[name] = own.model_copy(update=moved)
+        new = old.model_copy(update=values | {"nic": values["nic"].model_copy(update=nic_values)})
         return scenario.model_copy(update={"nodes": {**scenario.nodes, group: new}})
 
 
