@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
+from netsim.scenario.instance_types import load_machine_catalog
 from netsim.scenario.json_schema import JSON_SCHEMA_DRAFT_URL
 from netsim.scenario.schema.root import Scenario
 
@@ -21,7 +22,11 @@ def build_schema() -> dict[str, Any]:
 
 def format_schema() -> str:
     """Generate the JSON Schema of scenario files as the text for `data/scenario.schema.json`."""
-    return json.dumps(build_schema(), indent=1, ensure_ascii=False) + "\n"
+    schema = build_schema()
+    # The models do not list the catalog, so that a scenario without a machine need not read it.
+    machine = schema["definitions"]["NodeGroup"]["properties"]["machine"]
+    machine["anyOf"][0] = {"enum": list(load_machine_catalog())}
+    return json.dumps(schema, indent=1, ensure_ascii=False) + "\n"
 
 
 def _convert_to_draft07(value: Any) -> Any:

@@ -8,7 +8,9 @@ from xml.etree import ElementTree
 
 from netsim.core.missing_parts import MissingPart
 from netsim.report.ci.annotations import (
+    SourceAnnotation,
     format_github_command,
+    format_sarif_log,
     render_github_annotations,
     render_sarif,
 )
@@ -82,3 +84,15 @@ def test_github_command_escapes_its_separators() -> None:
     command = format_github_command("error", "5%: a,\r\nb", "x: y, z", None)
 
     assert command == "::error title=x%3A y%2C z::5%25: a,%0D%0Ab"
+
+
+def test_thresholds_without_a_line_have_their_own_sarif_fingerprints():
+    annotations = [
+        SourceAnnotation("threshold-failed", "error", text, None, 0, subject=subject)
+        for subject, text in (("p99 < 1s", "2 s"), ("errors < 1%", "5%"), ("p99 < 1s", "3 s"))
+    ]
+
+    log = format_sarif_log(annotations, "stack.yml", version="1", has_result=True)
+
+    first, other, again = (x["partialFingerprints"] for x in json.loads(log)["runs"][0]["results"])
+    assert first == again != other

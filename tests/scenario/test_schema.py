@@ -90,3 +90,17 @@ def test_run_settings_have_documented_defaults() -> None:
     assert scenario.warmup == 6 * PS_PER_S  # 10% of the duration.
     assert loads(BASE + "duration: 20s\n").warmup == 5 * PS_PER_S
     assert loads(BASE + "warmup: 0s\n").warmup == 0
+
+
+@pytest.mark.parametrize(
+    ("keys", "is_valid"),
+    [
+        ({"duration": "10 s", "networks": {"app": None}}, True),
+        ({"nodes": {"m": {"machine": "aws/c5.large"}}}, True),
+        ({"nodes": {"m": {"machine": "aws/c5.huge"}}}, False),
+    ],
+)
+def test_editors_accept_what_netsim_accepts(keys, is_valid):
+    validator = jsonschema.Draft7Validator(json.loads(read_shipped_schema()))
+
+    assert validator.is_valid({"netsim": 1, "nodes": {"m": {}}} | keys) == is_valid
