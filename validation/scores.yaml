@@ -408,8 +408,8 @@ scores:
   - what: Those that were wrong, on a real swarm
     kind: null
     lab: validation/conformance
-    agree: 13
-    cases: 13
+    agree: 14
+    cases: 14
     blind: false
     tolerance: The same outcome
     largest_miss: None
