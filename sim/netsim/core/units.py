@@ -115,6 +115,8 @@ class _UnitNotation(NamedTuple):
 
     def suggest_units(self, number: object) -> str:
         """Return a hint for an error message that shows the number with suggested units added."""
+        if "bit" in self.multiplier_by_unit and not float(str(number)):
+            return "a link needs a rate above 0"
         examples = " or ".join(f"{number}{unit}" for unit in self.suggested_units)
         return f"add a unit, as in {examples}"
 

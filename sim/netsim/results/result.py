@@ -178,6 +178,11 @@ class ResultData(ResultModel):
         return self.model_copy(update={"summary": sort_recommendations(summary)})
 
     @property
+    def selected_events(self) -> tuple[str, ...]:
+        """The values of `--event`. With any, the failure matrix has only their rows."""
+        return self.manifest.command.events if self.manifest.command else ()
+
+    @property
     def has_jobs_or_autoscaling(self) -> bool:
         """Whether the number of tasks of some service changes by itself."""
         return any(type(each) is not ServiceMetrics for each in self.services.values())

@@ -17,11 +17,8 @@ from netsim.report.html.network_layers import (
 from netsim.report.html.run_charts import FIGURE_BUILDERS, build_figure, get_error_label
 from netsim.report.html.run_page import render_run
 from netsim.report.html.service_map import lay_out_service_map
-from netsim.report.html.utilization import (
-    build_node_table_rows,
-    build_service_table_rows,
-    format_utilization,
-)
+from netsim.report.html.utilization import format_utilization
+from netsim.results.figures import build_node_table_rows, build_service_table_rows
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
 from netsim.results.records.run_record import REQUEST_OUTCOMES
 from netsim.results.schema.setup import PathStage

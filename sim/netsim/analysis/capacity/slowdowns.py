@@ -116,6 +116,9 @@ def _explain_missed_latency(trial: TrialMeasurements) -> Iterator[Slowdown]:
     endpoints = trial.records[0].endpoints.items()
     throttled = {name for name, x in endpoints if x.throttled_fraction >= MIN_THROTTLED_FRACTION}
     for each in list_largest_delays(trial):
+        latency = trial.metrics.workloads[each.workload].latency_s.get(each.statistic)
+        if latency is not None and latency.value is None:  # Too few requests have succeeded.
+            continue
         awaited = list_awaited_endpoints(trial.scenario, each.workload)
         if has_syn_note and each.component == "syn.retry":
             continue

@@ -28,6 +28,7 @@ from netsim.results.impact.outcome import (
 from netsim.results.impact.recovery import get_fault_and_next_fault_times_ps
 from netsim.results.metrics.event_series import measure_event_series
 from netsim.results.metrics.failovers import summarize_event
+from netsim.results.metrics.one_run import measure_typical_timeline
 from netsim.results.records.accounts import WORK_KINDS
 from netsim.results.records.recovery_steps import BALANCER_CHECK_SETTING, HEARTBEAT_SETTING
 from netsim.results.records.run_record import RecoveryOutcome
@@ -51,16 +52,22 @@ def build_failure_matrix_row(
 ) -> FailureImpact:
     """Summarize the runs of a case as a row of the failure matrix."""
     impacts = [run.impact for run in runs]
-    event = summarize_event([run.record for run in runs], 0, impacts, case.description.target)
+    records = [run.record for run in runs]
+    target = case.description.target
+    event = summarize_event(records, 0, impacts, target)
     ending = classify(impacts, known)
     fields = {name: getattr(event, name) for name in ExplainedEvent.model_fields}
     share = runs[0].load_share
-    series = measure_event_series(runs[0].scenario, [run.record for run in runs], 0)
+    series = measure_event_series(
+        runs[0].scenario, records, 0, event.harms, 1 / runs[0].counted_share
+    )
     fields["series"] = _scale_series(series, 1 / share) if series and share < 1 else series
     is_harmless = is_negligible([each.failed for each in impacts]) and event.outcome == "recovered"
     if not event.errors_by_cause or is_harmless:
         cause = ending.outcome_cause or next(iter(event.other_causes), None)
         fields |= dict(EventCauses.without_failures(cause, None))
+    else:
+        fields["typical_timeline"] = measure_typical_timeline(records, 0, impacts, target)
     fields |= ending.to_row_fields()
     if sample := runs[0].sample:
         fields |= {"steps": (sample.steps, sample.all_steps), "simulated_fraction": sample.share}
@@ -88,12 +95,7 @@ def _scale_series(series: EventSeries, factor: float) -> EventSeries:
         values = tuple(x and x * factor for x in each.succeeded_per_s.values)
         succeeded = each.succeeded_per_s.model_copy(update={"values": values})
         workloads[name] = each.model_copy(update={"succeeded_per_s": succeeded})
-    services = {
-        name: each.model_copy(update={"failed": each.failed * factor})
-        for name, each in series.services.items()
-    }
-    update = {"workloads": workloads, "services": services, "utilization": {}}
-    return series.model_copy(update=update)
+    return series.model_copy(update={"workloads": workloads, "utilization": {}})
 
 
 def build_screened_row(case: Case, prediction: Prediction, known: Circumstances) -> FailureImpact:

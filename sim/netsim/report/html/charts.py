@@ -286,16 +286,29 @@ def build_relative_change_bar_chart(
     )
 
 
+def shorten_name(name: str, max_length: int) -> str:
+    """Cut out the middle of a long name, because similar ones differ at either end."""
+    half = max_length // 2
+    return f"{name[:half]}…{name[1 + half - max_length :]}" if len(name) > max_length else name
+
+
 def _shorten_label(label: str) -> str:
-    half = _MAX_LABEL_LENGTH // 2
-    is_long = len(label) > _MAX_LABEL_LENGTH
-    return escape_label(f"{label[:half]}…{label[1 - half :]}" if is_long else label)
+    return escape_label(shorten_name(label, _MAX_LABEL_LENGTH))
 
 
 def list_data_points(figure: Figure) -> Iterator[Sequence[object]]:
     """Yield a (series, x, y) row for each point of a line, scatter or bar chart."""
+    axes = figure.layout.xaxis, figure.layout.yaxis
+    # On an axis of names, a point has only the position of its name.
+    x_names, y_names = (
+        {n: name.replace("<br>", " ") for n, name in enumerate(axis.ticktext or ())}
+        if axis.tickvals and axis.tickvals == tuple(range(len(axis.tickvals)))
+        else {}
+        for axis in axes
+    )
     for trace in figure.data:
-        for point in zip(trace.x, trace.y, strict=True):
+        for x, y in zip(trace.x, trace.y, strict=True):
+            point = x_names.get(x, x), y_names.get(y, y)
             yield [
                 html.unescape(cell) if isinstance(cell, str) else cell
                 for cell in (trace.name, *point)

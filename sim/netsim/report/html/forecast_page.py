@@ -51,7 +51,12 @@ def _build_month_chart(forecast: Forecast, text: ForecastText) -> Figure:
     stages = [[x for x in forecast.stages if x.month <= month][-1] for month in months]
     for name, color, dash, runways in (
         (f"Max load, {text.condition}", charts.BLUE, "solid", [x.capacity for x in stages]),
-        ("Max load, a node down", charts.ORANGE, "solid", [x.node_down for x in stages]),
+        (
+            f"Max load, {text.name_node_down()}",
+            charts.ORANGE,
+            "solid",
+            [x.node_down for x in stages],
+        ),
         ("Without changes", charts.BLUE, "dot", [today for _ in stages if forecast.steps]),
     ):
         loads = [x and x.factor.value and rps * x.factor.value for x in runways]

@@ -126,9 +126,8 @@ def list_network_times(result: ResultData) -> list[NetworkTime]:
         stages = workload.attribution.get("p50", {})
         layers_s = sum_latency_by_network_layer(stages)
         if layers_s and workload.speed_bps is None:
-            parts_s = sum_latency_by_component(stages)
-            time_s = parts_s.get(_SWARM_NETWORK, 0.0)
-            share = time_s / sum(parts_s.values())
+            time_s = sum(layers_s.values())
+            share = time_s / sum(each.value or 0.0 for each in stages.values())
             times.append(NetworkTime(name, time_s, share, next(iter(layers_s))))
     return sorted(times, key=lambda each: -each.share)
 

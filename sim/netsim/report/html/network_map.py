@@ -13,6 +13,7 @@ from netsim.core.messages import Message
 from netsim.core.stats.intervals import round_for_output
 from netsim.network.limits.base import Limit
 from netsim.network.model.names import parse_resource_name
+from netsim.report.html.utilization import LABEL_BY_TASK_RESOURCE
 from netsim.report.presentation.capacity import find_main_service
 from netsim.results.result import ResultData
 from netsim.results.schema.network import (
@@ -31,12 +32,6 @@ _LABEL_BY_LIMIT = {
     "masqueraded-ports": "NAT ports",
     "gateway-ports": "gateway ports",
     "client-ports": "client ports",
-}
-_LABEL_BY_TASK_RESOURCE = {
-    "workers": "workers",
-    "threads": "threads",
-    "cpu_limit": "CPU limit",
-    "pool": "pool",
 }
 
 
@@ -127,6 +122,7 @@ class NetworkMap:
         backends: The tasks of each service, the busiest first.
         nodes: The nodes, by name.
         zones: The nodes of each rack or site, by node group.
+        crashed_nodes: The nodes that the scenario's own events crash.
         link: The bottleneck if it is a link.
         node: The node that has the bottleneck, if it is no link.
         limit: The bottleneck if it is a calculated limit.
@@ -145,6 +141,8 @@ class NetworkMap:
             zone: group_by_key((node.host.group, node) for node in nodes)
             for zone, nodes in by_zone.items()
         }
+        crashes = (each for each in result.failovers if each.kind == "crash")
+        self.crashed_nodes = {node for each in crashes for node in each.nodes}
         self.link = next((each for each in links if each.link == result.bottleneck.resource), None)
         self.node: MapNode | None = None
         self.limit: Limit | None = None
@@ -217,8 +215,8 @@ class NetworkMap:
             return
         if resource := result.all_resources.get(name):
             self.node = self.nodes.get(resource.node)
-            if self.node and resource.kind in _LABEL_BY_TASK_RESOURCE:
-                self.node.gauges.append(Gauge(_LABEL_BY_TASK_RESOURCE[resource.kind], busy))
+            if self.node and resource.kind in LABEL_BY_TASK_RESOURCE:
+                self.node.gauges.append(Gauge(LABEL_BY_TASK_RESOURCE[resource.kind], busy))
 
     @property
     def is_node_cpu_busiest(self) -> bool:

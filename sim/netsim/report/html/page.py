@@ -12,7 +12,7 @@ import jinja2
 from markupsafe import Markup
 
 from netsim.report import messages
-from netsim.report.html.charts import create_figure, list_data_points
+from netsim.report.html.charts import create_figure, list_data_points, shorten_name
 from netsim.report.html.run_charts import get_error_label
 from netsim.report.html.timeline import lay_out_timeline
 from netsim.report.html.utilization import format_resource_label, format_utilization
@@ -20,6 +20,7 @@ from netsim.report.presentation.view import Detail
 from netsim.report.template_cache import open_template_cache
 from netsim.report.text.run_sections import drop_repeats
 from netsim.results.io import format_csv
+from netsim.results.metrics.one_run import get_timeline
 from netsim.results.versions import get_versions
 
 if TYPE_CHECKING:
@@ -88,10 +89,12 @@ def _create_environment() -> jinja2.Environment:
         resource_label=format_resource_label,
         utilization=format_utilization,
         upper_first=lambda text: text[:1].upper() + text[1:],
+        one_run=get_timeline,
         timeline=lay_out_timeline,
         error_label=get_error_label,
         compress=lambda html: base64.b64encode(zlib.compress(html.encode())).decode(),
         csv_uri=encode_csv_uri,
+        shorten=shorten_name,
         data_points=list_data_points,
         drop_repeats=drop_repeats,
     )

@@ -432,7 +432,8 @@ def build_utilization_over_time(result: ResultData) -> Figure:
     series = sorted(result.network.utilization_over_time.items(), key=lambda item: -sum(item[1]))
     for name, values in series[:MAX_SERIES_PER_CHART]:
         if max(values) >= IDLE_UTILIZATION_THRESHOLD:
-            label = charts.escape_label(format_resource_label(name))
+            mean = " (mean)" if name.endswith(("/cpu_limit", "/pool")) else ""
+            label = charts.escape_label(format_resource_label(name) + mean)
             figure.add_scatter(name=label, x=result.network.times_s, y=values, mode="lines")
     return figure.update_traces(line_width=1.8, showlegend=True)
 

@@ -6,24 +6,29 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, get_args
 
 from netsim.report.hostnames import copy_result_with_node_hostnames
-from netsim.report.html import run_charts, utilization
+from netsim.report.html import run_charts
 from netsim.report.html.network_layers import group_hops_by_node, list_network_times
 from netsim.report.html.network_map import NetworkMap
 from netsim.report.html.page import encode_csv_uri, render_page
 from netsim.report.html.service_map import lay_out_service_map
 from netsim.report.html.tiles import list_known_tiles, sort_workloads_by_importance
+from netsim.report.html.utilization import LABEL_BY_TASK_RESOURCE
 from netsim.report.presentation import build_run_view
 from netsim.report.presentation.cost import format_cost
 from netsim.report.text.service_tables import list_service_tables, list_session_tables
+from netsim.results.figures import (
+    build_node_table_rows,
+    build_service_cpu_rows,
+    build_service_table_rows,
+    has_changes_over_time,
+    measure_request_rates,
+)
 from netsim.results.result import ResultData
 from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME, Unknown
 
 if TYPE_CHECKING:
     from plotly.graph_objects import Figure
 
-#: The load counts as varying if one part of the run has this many times the requests of another.
-_MIN_RATIO_FOR_VARYING_LOAD = 1.5
-_LOAD_VARIATION_PERIOD_COUNT = 5
 #: The inputs on which a chart depends. Those that are not listed depend on all of them.
 _INPUTS_BY_CHART: dict[str, tuple[Unknown, ...]] = {
     "check": ("cpu",),
@@ -48,7 +53,7 @@ def render_run(result: ResultData) -> str:
         (name, metrics.cpu.value, metrics.nic_tx.value, metrics.nic_rx.value, metrics.tasks)
         for name, metrics in result.node_metrics.items()
     ]
-    services = utilization.build_service_table_rows(result)
+    services = build_service_table_rows(result)
     figures = dict(_build_figures(result))
     other_failed_checks = {
         name: run_charts.list_other_failed_checks(result, figures.get(name))
@@ -62,13 +67,15 @@ def render_run(result: ResultData) -> str:
         tiles=list_known_tiles(result, view),
         charted_workloads=list(sort_workloads_by_importance(result)),
         services=services,
+        limit_labels=LABEL_BY_TASK_RESOURCE,
+        measure_rates=measure_request_rates,
         service_map=lay_out_service_map(result.setup),
-        cpu_rows=utilization.build_service_cpu_rows(result),
+        cpu_rows=build_service_cpu_rows(result),
         network_times=list_network_times(result),
         service_tables=[*list_session_tables(result), *list_service_tables(result)],
         network_map=None if view.unknowns else NetworkMap(result),
         calls={(call.caller, call.callee): call for call in result.calls},
-        nodes=utilization.build_node_table_rows(result),
+        nodes=build_node_table_rows(result),
         nodes_csv_uri=encode_csv_uri(node_rows, ("node", "cpu", "nic_tx", "nic_rx", "tasks")),
         verdict_legend=run_charts.VERDICT_LEGEND,
         check_caption=run_charts.describe_check_chart(result),
@@ -96,21 +103,3 @@ def _build_figures(result: ResultData) -> Iterator[tuple[str, Figure]]:
         if workload.speed_bps is None:  # A bulk transfer spends all its time in the network.
             yield f"attribution/{name}", run_charts.build_latency_breakdown(workload)
         yield f"network/{name}", run_charts.build_network_breakdown(workload)
-
-
-def has_changes_over_time(result: ResultData) -> bool:
-    """Return whether a run varies enough over time for time series charts to be useful.
-
-    Examples are runs with faults, errors, an overload or a changing request rate.
-    """
-    if all(workload.speed_bps for workload in result.workload_metrics.values()):
-        return False  # Request rates say nothing about bulk transfers.
-    is_overloaded = result.summary.load_status == "overloaded"
-    has_errors = any(workload.failed for workload in result.workload_metrics.values())
-    if result.failovers or result.has_jobs_or_autoscaling or is_overloaded or has_errors:
-        return True
-    started_by_part = [0.0] * _LOAD_VARIATION_PERIOD_COUNT
-    for row in result.series:
-        part = int(_LOAD_VARIATION_PERIOD_COUNT * row.t_s / result.setup.duration_s)
-        started_by_part[min(part, _LOAD_VARIATION_PERIOD_COUNT - 1)] += row.started_per_s
-    return max(started_by_part) > _MIN_RATIO_FOR_VARYING_LOAD * min(started_by_part)

@@ -227,7 +227,7 @@ def _build_event_tile(result: ResultData, events: EventsView) -> StatTile:
 
 
 def _build_node_failure_tile(result: ResultData) -> StatTile:
-    label = "Worst node crash"
+    label = "Selected node crash" if result.selected_events else "Worst node crash"
     for row in result.summary.failure_matrix:
         if row.kind == "node" and row.lost_data:
             return StatTile(label, "data loss", describe_lost_data(row), "bad")

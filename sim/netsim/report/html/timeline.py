@@ -19,7 +19,8 @@ from netsim.report.messages import render
 from netsim.report.presentation.phases import DETECTOR_BY_SETTING, PHASE_LABELS
 from netsim.report.presentation.phrases import format_seconds
 from netsim.report.text.run_sections import RECOVERY_MILESTONE_LABELS
-from netsim.results.schema.causes import ExplainedEvent
+from netsim.results.metrics.one_run import get_timeline
+from netsim.results.schema.causes import ExplainedEvent, RunTimeline
 
 #: More labels than this do not fit on a phone.
 _MAX_TIME_INTERVALS, _MAX_RATE_INTERVALS = 6, 3
@@ -59,16 +60,6 @@ class Timeline(NamedTuple):
     strips: list[Strip]
 
 
-def _list_milestones(event: ExplainedEvent) -> list[tuple[float, str]]:
-    """Return the time and the label of each milestone that was reached, in time order."""
-    milestones = []
-    for field, label in RECOVERY_MILESTONE_LABELS.items():
-        estimate = getattr(event, field, None)
-        if estimate and estimate.value:
-            milestones.append((estimate.value, label))
-    return sorted(milestones)
-
-
 def lay_out_timeline(
     event: ExplainedEvent, at_s: float = 0, end_s: float | None = None
 ) -> Timeline:
@@ -79,23 +70,24 @@ def lay_out_timeline(
         at_s: Where the event is on the time axis.
         end_s: The end of the time axis. By default, it ends soon after the last thing to show.
     """
-    errors = event.errors_by_cause
+    run = get_timeline(event)
+    errors = run.errors_by_cause
     stacked = np.cumsum(errors.failed_per_s, axis=0) if errors else np.zeros((1, 0))
     step_s = errors.step_s if errors else 0
-    milestones = _list_milestones(event)
     last_s = max(
         step_s * len(np.trim_zeros(stacked[-1], "b")),
-        *(phase.end_s for phase in event.phases),
-        *(time_s for time_s, _ in milestones),
+        *(phase.end_s for phase in run.phases),
+        *run.milestones_s.values(),
         1,
     )
     time = _choose_time_axis(event, at_s, end_s or at_s + _find_end_s(event, last_s))
     rate = build_axis(1.1 * float(stacked.max(initial=0)) or 1, _MAX_RATE_INTERVALS)
     edges = [time.place(at_s + step * step_s) for step in range(stacked.shape[1] + 1)]
     paths = [_trace_steps(edges, [*map(rate.place, rates)]) for rates in stacked.tolist()]
-    areas = _list_areas(event, paths) if errors else []
-    lanes = list(_list_phase_lanes(event, time, at_s))
-    for time_s, label in milestones:
+    areas = _list_areas(run, paths) if errors else []
+    lanes = list(_list_phase_lanes(run, time, at_s))
+    for name, time_s in run.milestones_s.items():
+        label = RECOVERY_MILESTONE_LABELS.get(name, name)
         x = time.place(at_s + time_s)
         lanes.append(Lane(label, f"after {format_seconds(time_s)}", [(x, x)], style="milestone"))
     if event.series is None:
@@ -124,7 +116,7 @@ def _choose_time_axis(event: ExplainedEvent, at_s: float, end_s: float) -> Axis:
     return build_axis(end_s, _MAX_TIME_INTERVALS)._replace(start=start_s)
 
 
-def _list_areas(event: ExplainedEvent, paths: list[str]) -> list[Area]:
+def _list_areas(event: RunTimeline, paths: list[str]) -> list[Area]:
     """Return an area for each main cause, and one for all others."""
     areas = [
         Area(render(cause.message), cause.share, color, path)
@@ -141,7 +133,7 @@ def _list_areas(event: ExplainedEvent, paths: list[str]) -> list[Area]:
     return areas
 
 
-def _list_phase_lanes(event: ExplainedEvent, time: Axis, at_s: float) -> Iterator[Lane]:
+def _list_phase_lanes(event: RunTimeline, time: Axis, at_s: float) -> Iterator[Lane]:
     longest = event.longest_phase
     groups = group_by_key(((p.kind, p.setting), p) for p in event.phases)
     totals_s = {key: sum(p.end_s - p.start_s for p in phases) for key, phases in groups.items()}

@@ -34,6 +34,7 @@ from netsim.report.presentation.phrases import (
 )
 from netsim.report.presentation.verdict import list_failed_without_events
 from netsim.report.presentation.view import AssumptionRow, Detail, Essential, KeyFigure
+from netsim.results.figures import list_bottleneck_names
 from netsim.results.result import ResultData
 from netsim.results.schema.summary import (
     AssumedInput,
@@ -216,7 +217,8 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
                 detail = f"throttled in {format_percent(throttled, 2)} of CFS periods {load}"
         if summary.capacity.cause.code == CauseCode.CONNTRACK:
             detail = _qualify_table_usage(summary, detail)
-        return KeyFigure("Bottleneck", render(name), detail)
+        is_tied = bool(busiest.tied) and name == resource_label(busiest.resource or "")
+        return KeyFigure("Bottleneck", _name_busiest(render(name), is_tied=is_tied), detail)
     always_fails = summary.capacity is not None and summary.capacity.factor.value == 0
     if busiest.resource is None or not result.workload_metrics or always_fails:
         return None
@@ -225,7 +227,13 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
         detail = _qualify_table_usage(summary, detail)
     if busiest.period_s is not None:
         detail = f"{detail} while there is traffic"
-    return KeyFigure("Busiest resource", render(resource_label(busiest.resource)), detail)
+    label = _name_busiest(render(resource_label(busiest.resource)), is_tied=bool(busiest.tied))
+    return KeyFigure("Busiest resource", label, detail)
+
+
+def _name_busiest(label: str, *, is_tied: bool) -> str:
+    """Keep the figure of each run's busiest resource from being taken for that of the named one."""
+    return f"{label} (another in some runs)" if is_tied else label
 
 
 def _describe_imbalance(capacity: Capacity, load_rps: float) -> KeyFigure:
@@ -249,12 +257,6 @@ def _qualify_table_usage(summary: Summary, detail: str) -> str:
     if any(each.code == "conntrack" and each.share for each in summary.causes):
         return f"{detail} if evenly balanced (calculated); the fullest table overflowed"
     return f"{detail} (calculated)"
-
-
-def list_bottleneck_names(summary: Summary) -> set[object]:
-    """Return the services and node groups that the cause of the max load mentions."""
-    parts = summary.capacity.bottlenecks if summary.capacity else ()
-    return {name for each in parts for name in (each.cause.where, each.service) if name}
 
 
 def find_main_service(result: ResultData) -> str | None:

@@ -87,7 +87,8 @@ def name_target(case: FailureCase) -> str:
         return _name_by_services(case)
     if case.target != LEADER_TARGET:
         return case.target
-    return "the swarm leader" + (f" ({case.equivalent[0]})" if len(case.equivalent) == 1 else "")
+    managers = join_with_conjunction(case.equivalent, "or", limit=MAX_NODES_NAMED)
+    return f"{managers} (as swarm leader)" if managers else "the swarm leader"
 
 
 def _name_by_services(case: FailureCase) -> str:

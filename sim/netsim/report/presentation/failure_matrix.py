@@ -235,6 +235,9 @@ def describe_consequence(result: ResultData, row: FailureImpact) -> tuple[str, s
     if row.duration_s > STANDARD_FAULT_S and failed:
         count = round(round_to_two_digits(row.projected_failures))
         return condition, f"about {count:,} {name_work(row)} fail per {STANDARD_FAULT_S} s"
+    if row.has_lasting_failures and row.result != Outcome.UNFINISHED:
+        count = round(round_to_two_digits(row.projected_failures))
+        return condition, f"about {count:,} {name_work(row)} fail in 30 minutes"
     if is_lower_bound(row):
         about = "at least "
     noun = name_work(row, failed)
@@ -601,6 +604,8 @@ def _describe_row(
     if effects := "; ".join(filter(None, clauses)):
         effects = to_sentence(f"{format_failure_condition(row, in_past=True)}, {effects}")
     outcome, tone = describe_outcome(row)
+    if row.fails_threshold and row.result == Outcome.RECOVERS:
+        outcome, tone = "fails a threshold", "bad"
     has_no_phase = row.is_ongoing or row.lost_data or _blames_assumed_proxy(row)
     if row.method == "screened" and row.result not in (Outcome.NOT_SIMULATED, Outcome.NOT_TESTED):
         is_about_load = row.result in (Outcome.OVERLOADED, Outcome.MAY_BE_OVERLOADED)

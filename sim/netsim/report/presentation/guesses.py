@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from netsim.core.formatting import join_with_conjunction
+from netsim.core.formatting import format_duration, join_with_conjunction
 from netsim.core.grouping import group_by_key
 from netsim.core.portability import quote_arguments
+from netsim.core.time_units import PS_PER_S
+from netsim.core.units import parse_duration
 from netsim.results.schema.summary import GuessedFact
 
 #: For each kind: the start of a clause, and its end for some values and for any other.
@@ -69,4 +71,9 @@ def describe_fact(fact: GuessedFact) -> str:
         return f"Guessed that {_state_placement(fact)} ({keys})."
     value, *others = (each.value for each in fact.values)
     options = format_confirmation(fact, value).replace("--set ", "--set=")  # No line break there.
-    return f"Guessed that {state_fact(fact, value)}: `{options}` (or {' or '.join(others)})."
+    if fact.kind in ("stop", "startup"):
+        others = [
+            x if x == "never" else format_duration(parse_duration(x) / PS_PER_S) for x in others
+        ]
+    alternatives = " or ".join(others)
+    return f"Guessed that {state_fact(fact, value)}: `{options}` (the alternative: {alternatives})."

@@ -18,6 +18,7 @@ from netsim.core.formatting import (
 from netsim.report.presentation.events import WORK_NOUNS
 from netsim.report.presentation.phrases import format_seconds, join_range, round_to_two_digits
 from netsim.report.presentation.view import ImpactFigure
+from netsim.results.figures import measure_lasting_share
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failure_matrix import STANDARD_FAULT_S, FailureImpact
 from netsim.results.schema.outcome import Outcome
@@ -52,17 +53,14 @@ def has_client_figures(row: FailureImpact) -> bool:
 
 def is_lower_bound(row: FailureImpact) -> bool:
     """Return whether work would go on failing after the runs, or their steps, have ended."""
-    return row.has_lasting_errors or row.result == Outcome.UNFINISHED or row.method == "partial"
+    is_lasting = row.has_lasting_errors or row.has_lasting_failures
+    return is_lasting or row.result == Outcome.UNFINISHED or row.method == "partial"
 
 
 def format_lasting_share(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]) -> str:
     """Return the share of all requests that keep failing, such as `5%`, or "" if none is known."""
-    sent = {name: each.sent for name, each in workloads.items()}
-    failing = (harm for harm in row.harms if harm.place.kind == "workload")
-    failed = sum(harm.final_error_rate * sent.get(harm.place.name, 0) for harm in failing)
-    if not (failed and (row.is_ongoing or row.result == Outcome.UNFINISHED)):
-        return ""
-    return format_percent(failed / sum(sent.values()), 1)
+    share = measure_lasting_share(row, workloads)
+    return format_percent(share, 1) if share else ""
 
 
 def format_error_duration(row: FailureImpact) -> ImpactFigure:

@@ -42,8 +42,8 @@ _UNNAMED_PHASES = ("fault", "backlog", "unrecovered", "other")
 def list_longest_phases(event: ExplainedEvent) -> list[str]:
     """Return phrases such as `failure detection 12 s`, the longest first."""
     times_s = sum_by_key((each.kind, each.end_s - each.start_s) for each in event.phases)
-    if longest := event.longest_phase:  # It is a mean, and the others are from one run.
-        times_s[longest.kind] = longest.duration_s
+    if event.typical_timeline and event.longest_phase:  # Only this one is a mean, like the row.
+        times_s = {event.longest_phase.kind: event.longest_phase.duration_s}
     named = [x for x in times_s if x not in _UNNAMED_PHASES and times_s[x] >= MIN_NAMED_PHASE_S]
     named.sort(key=times_s.__getitem__, reverse=True)
     return [f"{PHASE_LABELS[x]} {format_seconds(times_s[x])}" for x in named[:MAX_NAMED_PHASES]]

@@ -5,6 +5,7 @@ from __future__ import annotations
 from netsim.core.formatting import (
     MISSING_VALUE_TEXT,
     format_count,
+    format_group_node,
     format_percent,
     join_with_conjunction,
 )
@@ -24,10 +25,10 @@ _OPTIONS_BY_TOLERANCE = {"zone": ["--zone-down"], "node": ["--n-plus", "1"], "no
 _CAVEAT = "With fewer nodes, a crash hits more requests. Simulate a count before you rely on it:"
 _SURVIVED_REASON = "a failure may leave no reserve even now, but none has missed a threshold"
 _CLAUSE_BY_SHORTAGE = {
-    "cpu": "the CPUs of {} nodes would be too busy",
+    "cpu": "the CPUs of the {}s would be too busy",
     "latency": "{} would miss its latency threshold",
     "task": "the threads or workers of {} would be too busy",
-    "network": "the NICs of {} nodes would be too busy",
+    "network": "the NICs of the {}s would be too busy",
     "placement": "a task of {} would find no node",
     "quorum": "the managers would lose their majority",
     "tied": "a container, client or load balancer would lose its node",
@@ -66,8 +67,9 @@ def _write_saving(result: ResultData, sizing: Sizing, name: str) -> str:
     group = next(each for each in result.setup.nodes if each.group == name)
     count = sizing.spare_nodes[name]
     cost = format_monthly_cost(count * (group.price_per_h or 0.0), group.currency)
+    nodes = format_count(sizing.groups[name].count, format_group_node(name))
     return (
-        f"{count:,} of {format_count(sizing.groups[name].count, f'{name} node')} can go, which "
+        f"{count:,} of {nodes} can go, which "
         f"saves {cost} per month. The smaller swarm was simulated: it meets the thresholds, and "
         "loses no more in its worst failure."
     )
@@ -80,21 +82,24 @@ def _describe_group(name: str, group: GroupSizing, *, has_survived: bool) -> Siz
             group=name,
             nodes=group.count,
             needed=f"{group.count:,}",
-            spare=0,
+            spare="0",
             cpu=MISSING_VALUE_TEXT,
             reason=_SURVIVED_REASON,
         )
     reason = "none would be left"
     if group.shortage:
-        clause = _CLAUSE_BY_SHORTAGE[group.shortage.kind].format(group.shortage.subject)
+        subject = group.shortage.subject
+        if group.shortage.kind in ("cpu", "network"):
+            subject = format_group_node(subject)
+        clause = _CLAUSE_BY_SHORTAGE[group.shortage.kind].format(subject)
         reason = f"even now, {clause}" if group.is_short else clause
         if group.shortage.is_of_other_nodes(name):
             reason = f"its tasks would move, and {clause}"
     return SizingRow(
         group=name,
         nodes=group.count,
-        needed=MISSING_VALUE_TEXT if group.is_short else f"{group.needed:,}",
-        spare=group.count - group.needed,
+        needed="too few now" if group.is_short else f"{group.needed:,}",
+        spare=MISSING_VALUE_TEXT if group.is_short else f"{group.count - group.needed:,}",
         cpu=format_percent(round(group.cpu, 2)),
         reason=reason,
     )

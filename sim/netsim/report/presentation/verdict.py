@@ -29,6 +29,7 @@ from netsim.report.presentation.parts import INCOMPLETE, describe_missing_parts
 from netsim.report.presentation.phrases import join_range, to_sentence
 from netsim.report.presentation.unknowns import name_assumed
 from netsim.report.presentation.view import Tone, Verdict
+from netsim.results.figures import measure_request_rates
 from netsim.results.result import ResultData
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.scenario.findings import FINDING_FAILING_CALL, FINDING_WILL_NOT_DEPLOY
@@ -122,7 +123,7 @@ def explain_differing_throughput_figures(result: ResultData, name: str) -> str:
     threshold, or if the two rates agree within 1%.
     """
     workload = result.workload_metrics[name]
-    succeeded_per_s = workload.completed / (result.manifest.runs * result.setup.duration_s)
+    succeeded_per_s = measure_request_rates(result, workload).succeeded
     is_shown = any(fnmatchcase(f"{name}.throughput", each.metric) for each in result.thresholds)
     throughput_per_s = workload.throughput_per_s.value or 0.0
     if not is_shown or math.isclose(throughput_per_s, succeeded_per_s, rel_tol=0.01):
@@ -177,6 +178,8 @@ def describe_verdict(result: ResultData) -> Verdict:
     if "thresholds" in result.summary.skipped_steps and result.status != "fail":
         return Verdict("INCONCLUSIVE", "--max-time ended the checks of the thresholds.", "warning")
     verdict = _describe_thresholds(result)
+    if result.selected_events and result.summary.failure_matrix:
+        verdict = verdict._replace(sentence=f"{verdict.sentence} No other event was simulated.")
     unmodeled = describe_unmodeled_options(result)
     if not unmodeled or verdict.word != "PASS":  # It would read as the reason for any other.
         return verdict

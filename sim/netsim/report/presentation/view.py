@@ -202,7 +202,7 @@ class SizingRow(NamedTuple):
     group: str
     nodes: int
     needed: str
-    spare: int
+    spare: str
     cpu: str
     reason: str
 

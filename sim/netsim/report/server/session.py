@@ -173,9 +173,7 @@ class WhatIfSession:
                 self._baseline = summary
             html = _render("summary", "details", summary=summary, can_apply=True)
             if stage != "partial" or not question.action:
-                # A node needs a unique name to be crashed, even if netsim has made it up.
-                named = copy_result_with_node_hostnames(result, names_assumed_nodes=True)
-                html |= _render("map", "playback", result=named, stage=stage, map=NetworkMap(named))
+                html |= _render_picture(result, stage)
             publish({"stage": stage, "html": html | self._render_baseline(overrides)})
 
         if question.action is None:
@@ -197,6 +195,8 @@ class WhatIfSession:
             publish({"html": self._render_baseline(overrides)})
         if cancel.wait(DEBOUNCE_BEFORE_FULL_RUN_S):
             return
+        if question.action is None and (scenario.faults or scenario.operations):
+            publish({"html": _render_picture(run(scenario, runs=1, effort="verdict"), "preview")})
         gc.collect()  # Finished runs are reference cycles that hold large arrays.
         if question.size_group is not None:
             publish({"html": self._render_min_node_count(changes, question.size_group)})
@@ -248,6 +248,14 @@ class WhatIfSession:
             progress=ProgressCallbacks(),
         )
         return _render("sizing", plan=found, wording=plan_wording)
+
+
+def _render_picture(result: ResultData, stage: Stage) -> dict[str, str]:
+    """Render the map, and the steps of a preview. Means need not be in a possible order."""
+    # A node needs a unique name to be crashed, even if netsim has made it up.
+    named = copy_result_with_node_hostnames(result, names_assumed_nodes=True)
+    parts = ("map", "playback") if stage == "preview" else ("map",)
+    return _render(*parts, result=named, stage=stage, map=NetworkMap(named))
 
 
 def _list_changed_texts(original: Scenario, changed: Scenario) -> dict[str, str]:

@@ -137,7 +137,7 @@ class ForecastText:
         )
         for label, each in (
             ("Thresholds fail", today.capacity),
-            ("Fail with a node down", today.node_down),
+            (f"Fail with {self.name_node_down()}", today.node_down),
         ):
             if each:
                 condition = (
@@ -157,6 +157,11 @@ class ForecastText:
         """Return a row for the current swarm and for each step."""
         columns = ("When", "Change", "Cost per month", "Max load", "Verified until", "Next limit")
         return FormattedTable(columns, [*map(self._format_step, self.forecast.stages)])
+
+    def name_node_down(self) -> str:
+        """Name the crashes behind `node_down`, which leaves out those that fail at any load."""
+        fatal = join_with_conjunction(self.forecast.today.single_points, "or", limit=2)
+        return self._rename(f"a node other than {fatal} down") if fatal else "a node down"
 
     def list_notes(self) -> Iterator[str]:
         """Yield the risks that the steps leave, and the caveats."""

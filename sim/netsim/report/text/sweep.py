@@ -34,7 +34,7 @@ from netsim.report.messages import render
 from netsim.report.presentation.findings import list_findings
 from netsim.report.presentation.parts import INCOMPLETE, describe_missing_parts
 from netsim.report.presentation.phrases import format_max_load, format_rps_range
-from netsim.report.presentation.verdict import format_measured_threshold_value, format_threshold
+from netsim.report.presentation.verdict import format_measured_threshold_value
 from netsim.report.text.layout import format_section, wrap
 from netsim.report.text.markdown import escape_markdown, format_markdown_table
 from netsim.report.text.page import (
@@ -44,6 +44,7 @@ from netsim.report.text.page import (
 )
 from netsim.report.text.sweep_answer import describe_answer, format_change, name_metric
 from netsim.report.text.sweep_labels import SweepLabels
+from netsim.results.schema.thresholds import ThresholdResult
 
 #: Without `verbose`, the terminal shows at most this many points.
 MAX_TABLE_ROWS_SHOWN = 50
@@ -180,12 +181,20 @@ class PointLog:
         return line + runs + (" from the cache" if point.cached else "")
 
 
+def _name_check(check: ThresholdResult) -> str:
+    """Name a threshold as the subject of a sentence, which a default one is itself."""
+    if check.implicit is None:
+        return check.text
+    condition = render(check.implicit).replace('"', "")
+    return f'The default check "{condition}"'
+
+
 def explain_point(point: SweepPoint) -> str:
     """Return why a point does not pass, or an empty string if it does or was not run."""
     if point.reason is not None:
         return render(point.reason)
     sentences = [
-        f"{format_threshold(each)} {'fails' if each.status == 'fail' else 'is undecided'}: "
+        f"{_name_check(each)} {'fails' if each.status == 'fail' else 'is undecided'}: "
         f"{format_measured_threshold_value(each).removesuffix('.')}."
         for each in point.unmet
         if each.status == point.result

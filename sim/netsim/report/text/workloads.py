@@ -21,6 +21,7 @@ from netsim.report.text.sections import (
     TextSection,
     list_table,
 )
+from netsim.results.figures import measure_request_rates
 from netsim.results.result import ResultData
 from netsim.results.schema.workloads import WorkloadMetrics
 
@@ -82,7 +83,6 @@ def _iter_workload_tables(result: ResultData, *, verbose: bool) -> Iterator[Sect
     Requests are counted by their start time, so the succeeded, failed and unfinished rates add up
     to the rate sent. Workloads with errors come first.
     """
-    measured_s = result.manifest.runs * result.setup.duration_s
     requests: list[tuple[str, WorkloadMetrics]] = []
     transfers = []
     for name, workload in sorted(result.workload_metrics.items(), key=lambda x: not x[1].failed):
@@ -99,8 +99,7 @@ def _iter_workload_tables(result: ResultData, *, verbose: bool) -> Iterator[Sect
     is_withheld = has_unknown_error_rate(result)
     rows = []
     for name, each in requests:
-        counts = (each.sent, each.completed, each.failed, each.sent - each.completed - each.failed)
-        rates = [f"{format_number(count / measured_s)} req/s" for count in counts]
+        rates = [f"{format_number(x)} req/s" for x in measure_request_rates(result, each)]
         latencies = (format_duration(each.latency_s[p].value) for p in ("p50", "p99"))
         error_rate = "unknown" if is_withheld else format_percent(each.error_rate.value)
         rows.append((name, *rates[: len(rate_titles)], error_rate, *latencies))

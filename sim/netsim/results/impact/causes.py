@@ -23,6 +23,9 @@ from netsim.results.records.run_record import RunRecord
 #: The text of a cause mentions a second mechanism, or a queue, from this share of its requests.
 MIN_MENTIONED_SHARE = 0.25
 
+#: A node whose CPUs cost less than this share of the busiest node's failures is not named.
+MIN_SHARE_OF_BUSY_NODE = 0.2
+
 
 class Loss(NamedTuple):
     """The requests that one recorded failure left unserved: in total, and by outage bucket."""
@@ -92,6 +95,13 @@ def list_losses(
     return [each for each in weighed if each.total > 0]
 
 
+def _list_other_nodes(first: list[Loss], others: Iterable[list[Loss]]) -> list[str]:
+    """Return the further nodes that a cause names. Any node has all CPUs busy now and then."""
+    is_cpu = first[0].failure.cause.code == CauseCode.CPU
+    least = MIN_SHARE_OF_BUSY_NODE * _sum(first) if is_cpu else 0.0
+    return [group[0].failure.cause.where for group in others if _sum(group) >= least]
+
+
 def rank_causes(
     losses: Iterable[Loss], zone_by_node: Mapping[str, str] = {}
 ) -> dict[Cause, list[Loss]]:
@@ -116,7 +126,7 @@ def rank_causes(
             text = _describe([_move_to_zone(each, zone) for each in merged])
         elif others and first[0].failure.cause.link:
             text = message("impact.other_links", cause=text, count=len(others))
-        elif nodes := [group[0].failure.cause.where for group in others]:
+        elif nodes := _list_other_nodes(first, others):
             text = message("impact.other_nodes", cause=text, nodes=nodes)
         update = {"share": _sum(merged) / total, "message": text}
         causes[first[0].failure.cause.model_copy(update=update)] = merged

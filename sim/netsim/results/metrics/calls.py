@@ -66,13 +66,19 @@ def list_made_calls(records: Sequence[RunRecord]) -> list[str]:
     return list(dict.fromkeys(map(name_call, made)))
 
 
-def group_accounts_by_callee(record: RunRecord) -> dict[str, list[Account]]:
-    """Return the accounts of the workloads and calls that are sent to each service."""
-    return group_by_key(
-        (place.name if place.caller else usage.callee, record.accounts[place])
+def map_places_to_callees(record: RunRecord) -> dict[Place, str]:
+    """Return the service to which each workload and call is sent."""
+    return {
+        place: place.name if place.caller else usage.callee
         for place, usage in record.connections.items()
         if place in record.accounts and place.kind != "session"
-    )
+    }
+
+
+def group_accounts_by_callee(record: RunRecord) -> dict[str, list[Account]]:
+    """Return the accounts of the workloads and calls that are sent to each service."""
+    callees = map_places_to_callees(record)
+    return group_by_key((name, record.accounts[place]) for place, name in callees.items())
 
 
 def _count_by_call(record: RunRecord) -> dict[str, CallCounts]:

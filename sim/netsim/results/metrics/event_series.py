@@ -11,17 +11,22 @@ from numpy.typing import ArrayLike
 
 from netsim.core.arrays import Float64Array
 from netsim.core.criteria import MAX_ERROR_RATE
+from netsim.core.grouping import group_by_key
 from netsim.core.metrics import LATENCY_QUANTILES
 from netsim.core.time_units import PS_PER_S
 from netsim.results.impact.history import History
+from netsim.results.impact.outcome import measure_client_impact
 from netsim.results.impact.recovery import get_fault_and_next_fault_times_ps
-from netsim.results.metrics.calls import group_accounts_by_callee
+from netsim.results.metrics.calls import map_places_to_callees
+from netsim.results.metrics.one_run import measure_typical_timeline
 from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS, add_node_cpu_totals
 from netsim.results.metrics.timeseries import compute_quantile_s
 from netsim.results.records.resource_table import ResourceTable
 from netsim.results.records.run_record import RunRecord
+from netsim.results.schema.causes import PlaceHarm
 from netsim.results.schema.event_series import EventSeries, Series, ServiceErrors, WorkloadSeries
 from netsim.results.schema.failovers import FailoverMetrics
+from netsim.results.schema.place import Place
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.thresholds import Threshold, parse_thresholds
 
@@ -69,13 +74,21 @@ def add_event_series(
         event = events[index]
         times_s = ([each["at_s"] for each in run.failovers[index : index + 1]] for run in records)
         runs = [run for run, at_s in zip(records, times_s, strict=True) if at_s == [event.at_s]]
-        series = measure_event_series(scenario, runs, index)
-        updated[index] = event.model_copy(update={"series": series})
+        impacts = [measure_client_impact(run, index) for run in runs] if runs[1:] else []
+        update = {
+            "series": measure_event_series(scenario, runs, index, event.harms),
+            "typical_timeline": measure_typical_timeline(runs, index, impacts),
+        }
+        updated[index] = event.model_copy(update=update)
     return updated
 
 
 def measure_event_series(
-    scenario: Scenario, runs: Sequence[RunRecord], index: int
+    scenario: Scenario,
+    runs: Sequence[RunRecord],
+    index: int,
+    harms: Sequence[PlaceHarm],
+    max_scale: float = 1.0,
 ) -> EventSeries | None:
     """Return the course of an event, or None if there are no requests or it is too short.
 
@@ -83,6 +96,8 @@ def measure_event_series(
         scenario: The scenario, for the limits of its thresholds.
         runs: Runs in which the event happens at the same time. They may end at different times.
         index: The position of the event in their `failovers`.
+        harms: What the event did at each place.
+        max_scale: How many times more requests the whole event has than the runs.
     """
     at_ps, next_ps = get_fault_and_next_fault_times_ps(runs[0], index)
     # Runs that end when their outcome is known are shown for as long as the longest of them.
@@ -97,7 +112,7 @@ def measure_event_series(
     slices = np.arange(first_ps // slice_ps, max(end_ps // slice_ps, first_ps // slice_ps + 1) + 1)
     coarse = _Grid(at_ps, (slices * slice_ps).astype(np.float64))
     thresholds = [each for each in parse_thresholds(scenario) if not each.relative]
-    errors = sorted(_iter_service_errors(runs, grid), key=lambda item: -item[1].failed)
+    errors = sorted(_iter_service_errors(runs, grid, harms, max_scale), key=lambda x: -x[1].failed)
     return EventSeries(
         workloads={
             name: _measure_workload(name, runs, grid, coarse, thresholds)
@@ -157,30 +172,60 @@ def _list_latencies_s(
     return [compute_quantile_s(row, buckets, LATENCY_QUANTILES[percentile]) for row in counts]
 
 
-def _iter_service_errors(
-    runs: Sequence[RunRecord], grid: _Grid
-) -> Iterator[tuple[str, ServiceErrors]]:
-    accounts = [group_accounts_by_callee(run) for run in runs]
-    is_after = grid.is_after
-    for name in dict.fromkeys(name for run in accounts for name in run):
-        # Both have a row for each run.
+class _Counts(NamedTuple):
+    """The failed and the ended work of some places, with a row per run and a column per step."""
+
+    failed: Float64Array
+    ended: Float64Array
+    excess: Float64Array
+
+    @classmethod
+    def measure(cls, runs: Sequence[RunRecord], grid: _Grid, places: Sequence[Place]) -> _Counts:
+        is_after = grid.is_after
         failed, ended = np.zeros((2, len(runs), len(is_after)))
-        for number, run in enumerate(accounts):
-            for each in run.get(name, ()):
+        for number, run in enumerate(runs):
+            for each in filter(None, map(run.accounts.get, places)):
                 if each.failed[-1]:
                     failed[number] += grid.spread(each.times_ps, each.failed)
                 ended[number] += grid.spread(each.times_ps, each.failed + each.completed)
         usual = (failed @ (1 - is_after)).sum() / max(1.0, (ended @ (1 - is_after)).sum())
-        excess = (failed - usual * ended) * is_after
-        is_failing = excess > MAX_ERROR_RATE * ended
-        if not is_failing.any() or excess.sum() < len(runs):
+        return cls(failed, ended, (failed - usual * ended) * is_after)
+
+    @property
+    def mean_excess(self) -> float:
+        return max(0.0, float(self.excess.sum()) / len(self.excess))
+
+
+def _iter_service_errors(
+    runs: Sequence[RunRecord], grid: _Grid, harms: Sequence[PlaceHarm], max_scale: float
+) -> Iterator[tuple[str, ServiceErrors]]:
+    """Yield the errors of each service. Those of its workloads are the event's own figures."""
+    callees = {place: name for run in runs for place, name in map_places_to_callees(run).items()}
+    of_workloads = [each for each in harms if each.place.kind == "workload"]
+    # Only some causes grow with the load, so the calls are scaled like the requests.
+    counted = _Counts.measure(runs, grid, [each.place for each in of_workloads]).mean_excess
+    scale = sum(each.failed for each in of_workloads) / counted if counted else max_scale
+    scale = min(max(1.0, scale), max_scale)
+    for name, places in group_by_key((name, place) for place, name in callees.items()).items():
+        counts = _Counts.measure(runs, grid, places)
+        is_failing = counts.excess > MAX_ERROR_RATE * counts.ended
+        if not is_failing.any() or counts.mean_excess < 1:
             continue
-        last_step = np.flatnonzero(ended.sum(axis=0))[-1]
+        own = [each for each in of_workloads if each.place in places]
+        calls = [place for place in places if place.caller]
+        failed = sum(each.failed for each in own)
+        outage_s = max((each.outage_s for each in own), default=0.0)
+        if calls:
+            failed += scale * _Counts.measure(runs, grid, calls).mean_excess
+            outage_s = is_failing.sum() * grid.step_s / len(runs)
+        if not failed:
+            continue
+        ended = counts.ended.sum(axis=0)
         errors = ServiceErrors(
-            failed=excess.sum() / len(runs),
-            outage_s=is_failing.sum() * grid.step_s / len(runs),
-            is_ongoing=bool(is_failing[:, last_step].any()),
-            error_rate=grid.to_series(_divide(failed.sum(axis=0), ended.sum(axis=0))),
+            failed=failed,
+            outage_s=outage_s,
+            is_ongoing=bool(is_failing[:, np.flatnonzero(ended)[-1]].any()),
+            error_rate=grid.to_series(_divide(counts.failed.sum(axis=0), ended)),
         )
         yield name, errors
 

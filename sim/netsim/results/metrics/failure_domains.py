@@ -37,7 +37,7 @@ def compute_failure_domain_metrics(
         links = [
             link for link in _list_failure_domain_uplinks(model, kind, name) if link in resources
         ]
-        link = max(links, key=resources.get_utilization, default=None)
+        busiest = resources.measure_busiest(links)
         cores = {node.machine: node.physical_machine_core_count for node in nodes}
         capacity_ps = records[0].duration_ps * sum(cores.values())
         cpu = estimate_mean(
@@ -50,8 +50,8 @@ def compute_failure_domain_metrics(
                 nodes=[node.name for node in nodes],
                 tasks=sum(task_counts[node.name] for node in nodes),
                 cpu=cpu.clip(0, 1),
-                link=link,
-                link_utilization=None if link is None else resources[link].utilization,
+                link=busiest.name if links else None,
+                link_utilization=busiest.utilization if links else None,
             )
         )
     return domains

@@ -221,10 +221,12 @@ class _RunCounters:
         widths_ps = np.diff(starts * slice_ps, append=end_ps)
         series = {}
         for kind in BOTTLENECK_RESOURCE_KINDS:
-            candidates = self.utilization * table.has_busy_time_series * (self.kinds == kind)
+            candidates = self.utilization * (self.kinds == kind)
             if candidates.any():
                 row = candidates.argmax()
                 busy_ps = np.add.reduceat(table.busy_by_slice_ps[row, :count], starts)
                 busy = busy_ps / widths_ps / self.servers[row]
+                if not table.has_busy_time_series[row]:
+                    busy[:] = self.utilization[row]
                 series[table.names[row]] = np.minimum(busy, 1).tolist()
         return ((starts * slice_ps + widths_ps / 2) / PS_PER_S).tolist(), series

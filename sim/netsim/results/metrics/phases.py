@@ -88,11 +88,9 @@ def measure_phases(record: RunRecord, index: int, impact: ClientImpact) -> tuple
     at_ps, next_ps = get_fault_and_next_fault_times_ps(record, index)
     until_ps = next_ps or record.duration_ps
     clients = (WorkloadRecovery(record, name) for name in record.workloads)
-    outages = {each: each.list_outages_ps(at_ps, until_ps) for each in clients}
-    attributed = {place.name: harm for place, harm in impact.harms.items() if harm.own_history}
-    for each in outages:
-        if each.place.name in attributed:
-            outages[each] = list(attributed[each.place.name].outages_ps)
+    harms = {place.name: harm for place, harm in impact.harms.items() if place.kind == "workload"}
+    outages = {x: list(harms[x.place.name].outages_ps) for x in clients if x.place.name in harms}
+    attributed = {name: harm for name, harm in harms.items() if harm.own_history}
     worst = max(outages, key=lambda w: sum(end - start for start, end in outages[w]), default=None)
     steps: list[RecoveryStep] = []
     if worst and outages[worst]:
@@ -111,7 +109,7 @@ def measure_phases(record: RunRecord, index: int, impact: ClientImpact) -> tuple
         if disconnections := impact.interruptions.get("session"):
             name = max(disconnections, key=lambda each: sum(each.lengths_s)).workload
             steps = list(_split_disconnections(record, name, (at_ps, until_ps)))
-    elif worst is None:
+    elif not record.workloads:
         end_ps = at_ps + round(impact.recovered_s * PS_PER_S) if impact.recovered_s else until_ps
         steps, _ = _cover((at_ps, end_ps), record.repairs)
     return tuple(

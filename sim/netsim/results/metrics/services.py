@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any
 
 from netsim.core.stats.intervals import Estimate, estimate_mean
@@ -17,10 +17,12 @@ from netsim.results.records.latency import ps_to_seconds
 from netsim.results.records.run_record import EndpointRecord
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.services import (
+    TASK_LIMIT_KINDS,
     AutoscalingMetrics,
     JobMetrics,
     ServiceMetrics,
 )
+from netsim.scenario.schema.work import UNLIMITED_WORKERS
 
 SERVICE_LATENCY_QUANTILES = {"p50": 0.5, "p95": 0.95, "p99": 0.99}
 
@@ -55,6 +57,7 @@ def compute_service_metrics(metrics: RunMetrics, name: str) -> ServiceMetrics:
         "cpu_limit": resources.limits.cpus and len(tasks) * resources.limits.cpus,
         "error_rate": CallCounts.add_up(received).error_rate,
         "busiest_node_cpu": metrics.resources.measure_busiest(cpus).utilization.value,
+        "busiest_task": _measure_busiest_task(metrics, name, requests_by_task),
         "throttled": estimate_mean(run.throttled_fraction for run in runs).clip(0, 1),
         "throttled_s": estimate_mean(
             run.sum_over_tasks("throttled_ps") / PS_PER_S for run in runs
@@ -72,6 +75,18 @@ def compute_service_metrics(metrics: RunMetrics, name: str) -> ServiceMetrics:
     if "completed" in fields:
         return JobMetrics(**fields)
     return AutoscalingMetrics(**fields) if "decisions" in fields else ServiceMetrics(**fields)
+
+
+def _measure_busiest_task(metrics: RunMetrics, name: str, tasks: Iterable[str]) -> dict[str, float]:
+    is_unlimited = metrics.model.scenario.services[name].work.workers >= UNLIMITED_WORKERS
+    utilizations = {}
+    for kind in TASK_LIMIT_KINDS:
+        if kind == "workers" and is_unlimited:
+            continue
+        busiest = metrics.resources.measure_busiest(f"{task}/{kind}" for task in tasks)
+        if busiest.utilization.value is not None:
+            utilizations[kind] = busiest.mean
+    return utilizations
 
 
 def _estimate_latency_s(runs: Sequence[EndpointRecord]) -> dict[str, Estimate]:

@@ -97,6 +97,25 @@ class PlaceHarm(ResultModel):
     seconds, as when retries outlast an outage. Otherwise 0."""
 
 
+class RunTimeline(EventCauses):
+    """An event as it went in one run. Times are in seconds after the event."""
+
+    run: int = 1
+    """Its position among the runs of the event, from 1."""
+    runs: int = 1
+    """The number of those runs."""
+    failed: RoundedFloat | None = None
+    """The requests, asynchronous calls and jobs that failed in it."""
+    outage_s: RoundedFloat | None = None
+    """Its error duration."""
+    phases: tuple[Phase, ...] = ()
+    """What clients waited for, in time order."""
+    longest_phase: LongestPhase | None = None
+    """The phase that took the most time."""
+    milestones_s: dict[str, RoundedFloat] = {}
+    """The steps of the recovery that it reached, such as `node_down_s`, in time order."""
+
+
 class ExplainedEvent(EventCauses):
     """The causes and the phases of the outage after a fault or operation."""
 
@@ -109,6 +128,8 @@ class ExplainedEvent(EventCauses):
     series: EventSeries | None = None
     """Throughput, errors, latency, tasks and utilization over time. Null without requests, or if
     the event was not simulated."""
+    typical_timeline: RunTimeline | None = None
+    """With several runs, the one that `phases` describes. The other figures are means."""
 
     @property
     def lasting_cause(self) -> Cause | None:

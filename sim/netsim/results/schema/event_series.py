@@ -48,11 +48,11 @@ class ServiceErrors(ResultModel):
     """The requests and calls to one service that failed, by the time that they ended."""
 
     failed: RoundedFloat
-    """Their number per run, beyond those at the error rate before the event."""
+    """Their number per run, beyond the usual ones. A request can make several calls that fail."""
     outage_s: RoundedFloat
-    """The total length of the steps in which more than 1% failed beyond that rate, per run."""
+    """How long more than 1% failed beyond the usual rate, per run. With calls, in whole steps."""
     is_ongoing: bool
-    """Whether the last step is one of them."""
+    """Whether that was so in the last step."""
     error_rate: Series
     """The fraction that failed, in all runs."""
 

@@ -277,6 +277,13 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
         return self.is_ongoing or "errors" in missed
 
     @property
+    def has_lasting_failures(self) -> bool:
+        """Whether `projected_failures` includes some after the runs, even if they are rare."""
+        rest = self.projected_failures - (self.failed.value or 0.0)
+        rest -= self.count_failed("session")
+        return self.method != "screened" and rest > MAX_NEGLIGIBLE_FAILURES
+
+    @property
     def has_interval(self) -> bool:
         """Whether the ranges of its figures are confidence intervals."""
         return self.method == "simulated" and len(self.failed.samples) >= MIN_RUNS_FOR_T_INTERVAL

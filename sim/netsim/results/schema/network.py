@@ -184,4 +184,5 @@ class NetworkMetrics(ResultModel):
     times_s: list[RoundedFloat] = []
     """The middle of each interval of `utilization_over_time`."""
     utilization_over_time: dict[str, list[RoundedFloat]] = {}
-    """The utilization of the busiest resource of each kind, by its name."""
+    """The utilization of the busiest resource of each kind, by its name. A CPU limit and a pool
+    have only their mean."""

@@ -74,7 +74,7 @@ class FailureDomainMetrics(ResultModel):
     link: str | None
     """The busiest link that the nodes share. Null if they share none."""
     link_utilization: Estimate | None
-    """The utilization of that link, from 0 to 1."""
+    """The utilization of the busiest of them in each run, from 0 to 1, averaged over the runs."""
 
 
 class NodeGroupMetrics(ResultModel):

@@ -9,6 +9,9 @@ from pydantic import ConfigDict
 from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.results.schema.base import ResultModel, SampledEstimate, require_keys
 
+#: The kinds of resources that limit a single task.
+TASK_LIMIT_KINDS = ("workers", "threads", "cpu_limit")
+
 
 class ServiceMetrics(ResultModel):
     """What the tasks of a service did in the measured period."""
@@ -31,6 +34,8 @@ class ServiceMetrics(ResultModel):
     retries. Null if it got none. A call that is spread over several services counts for none."""
     busiest_node_cpu: RoundedFloat | None = None
     """The CPU utilization of the busiest of its initial nodes in each run, averaged over runs."""
+    busiest_task: dict[str, RoundedFloat] = {}
+    """The same for the `workers`, `threads` and `cpu_limit` of its busiest task, if it has them."""
     throttled: Estimate = Estimate()
     """The fraction of the 100 ms quota periods in which a task reached its CPU limit:
     nr_throttled divided by nr_periods in cpu.stat. 0 without a limit."""

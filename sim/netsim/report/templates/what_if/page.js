@@ -105,7 +105,6 @@ function show({ stage, html = {}, errors, texts, load_factor, state: kept }) {
     if (hasLostField) showFields({});
   }
   const focusedId = document.activeElement.id;
-  const time = $("#clock")?.value;
   for (const [id, part] of Object.entries(html)) document.getElementById(id).innerHTML = part;
   if (focusedId) document.getElementById(focusedId)?.focus({ preventScroll: true });
   if (html.map && selectedKey) showSelection();
@@ -116,14 +115,10 @@ function show({ stage, html = {}, errors, texts, load_factor, state: kept }) {
   if (stage === "error") $("#sizing").replaceChildren();
   if ($("#problem .panel")) $("#problem").scrollIntoView({ block: "center" });
   if (html.sizing) $("#sizing").scrollIntoView({ block: "nearest" });
-  if (!html.playback || !$("#clock")) return;
-  if (stage === "preview") {
-    $("#playback").scrollIntoView({ block: "nearest" });
-    play();
-  } else {
-    $("#clock").value = time;
-    showTime();
-  }
+  if (!$("#clock")) return;
+  if (html.playback && stage) $("#playback").scrollIntoView({ block: "nearest" });
+  if (html.playback) play();
+  else if (html.map) showTime();
 }
 
 // Puts the map into the state that the swarm had at the time on the clock.
