@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from netsim.api.result import load_result
+from netsim.api.stored import load_result
 from netsim.report.text.terminal import render_run
 from tests.answers import get_benchmark_folder
 from tests.helpers import NETSIM_IMPORT_DIR, REPO_ROOT

@@ -147,7 +147,7 @@ def test_simulated_crashes_overrule_a_calculated_shortage() -> None:
         row = describe_sizing(changed).rows[0]
         return row.needed, row.cpu
 
-    assert describe(failure_matrix=()) == ("-", "103%")
+    assert describe(failure_matrix=()) == ("too few now", "103%")
     assert describe() == ("12", "-")
 
 

@@ -67,7 +67,8 @@ def build_failure_matrix_row(
         cause = ending.outcome_cause or next(iter(event.other_causes), None)
         fields |= dict(EventCauses.without_failures(cause, None))
     else:
-        fields["typical_timeline"] = measure_typical_timeline(records, 0, impacts, target)
+        run = measure_typical_timeline(records, 0, impacts, target)
+        fields["typical_timeline"] = run and run.model_copy(update={"milestones_s": {}})
     fields |= ending.to_row_fields()
     if sample := runs[0].sample:
         fields |= {"steps": (sample.steps, sample.all_steps), "simulated_fraction": sample.share}

@@ -19,6 +19,7 @@ from netsim.report.html.utilization import format_resource_label, format_utiliza
 from netsim.report.presentation.view import Detail
 from netsim.report.template_cache import open_template_cache
 from netsim.report.text.run_sections import drop_repeats
+from netsim.results.figures import measure_request_rates
 from netsim.results.io import format_csv
 from netsim.results.metrics.one_run import get_timeline
 from netsim.results.versions import get_versions
@@ -89,6 +90,7 @@ def _create_environment() -> jinja2.Environment:
         resource_label=format_resource_label,
         utilization=format_utilization,
         upper_first=lambda text: text[:1].upper() + text[1:],
+        request_rates=measure_request_rates,
         one_run=get_timeline,
         timeline=lay_out_timeline,
         error_label=get_error_label,

@@ -21,7 +21,6 @@ from netsim.results.figures import (
     build_service_cpu_rows,
     build_service_table_rows,
     has_changes_over_time,
-    measure_request_rates,
 )
 from netsim.results.result import ResultData
 from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME, Unknown
@@ -68,7 +67,6 @@ def render_run(result: ResultData) -> str:
         charted_workloads=list(sort_workloads_by_importance(result)),
         services=services,
         limit_labels=LABEL_BY_TASK_RESOURCE,
-        measure_rates=measure_request_rates,
         service_map=lay_out_service_map(result.setup),
         cpu_rows=build_service_cpu_rows(result),
         network_times=list_network_times(result),
