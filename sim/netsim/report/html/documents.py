@@ -27,8 +27,13 @@ def render_fix(data: FixData) -> str:
     return render_page("fix.html.j2", {}, fix=data, wording=fix)
 
 
-#: Returns the report of a run or of any other answer, by its type.
-render_document = singledispatch(render_run)
+@singledispatch
+def render_document(document: object) -> str:
+    """Return the report of a run or of any other answer, by its type."""
+    raise TypeError(f"a {type(document).__name__} has no report")
+
+
+render_document.register(render_run)
 render_document.register(render_comparison)
 render_document.register(render_options)
 render_document.register(render_fix)
