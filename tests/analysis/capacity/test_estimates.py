@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
 from dataclasses import replace
 from functools import cache
 from unittest import mock
@@ -11,6 +10,7 @@ from unittest import mock
 import pytest
 
 from netsim.analysis.capacity import interval
+from netsim.analysis.capacity.acceptance import accept
 from netsim.analysis.capacity.bisection import SearchResult
 from netsim.analysis.capacity.bound import LoadBound, compute_load_bound
 from netsim.analysis.capacity.caveats import list_capacity_caveats
@@ -26,6 +26,7 @@ from netsim.analysis.capacity.tester import LoadTester
 from netsim.analysis.capacity.trial import Trial
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.stopping import PROBE
 from netsim.core.stats.intervals import Estimate
 from netsim.scenario.peaks import list_peaks
 from tests.analysis.capacity.trials import (
@@ -95,7 +96,7 @@ def estimate(
     )
     bracket = SearchResult("found", passing, failing, crossing)
     found = MaxLoad(estimate_max_load(bracket, tester, 0.01), bracket, peaks, evidence)
-    return get_ends(lower_low_end(tester, found, ()).factor if failing else found.factor)
+    return get_ends(lower_low_end(tester, found).factor if failing else found.factor)
 
 
 def test_estimate_is_the_crossing_or_else_the_middle_of_the_bracket() -> None:
@@ -125,40 +126,34 @@ def make_max_load(passed: Evidence, low: float = 2) -> MaxLoad:
 
 
 @pytest.mark.parametrize(
-    ("typical", "sample", "margin_now", "holds_up_to"),
+    ("limit", "noise", "margin_now", "expected", "reason"),
     [
-        (9, 9, 0.5, 2),
-        (9, 1.7, 0.5, 1.7),
-        (9, 0.8, 0.5, 1),  # The verdict has shown that the current load passes.
-        (9, 0.8, -0.5, 0.8),
+        (9, 0, 0.5, (2.2, 2, 2.4), None),
+        (2.2, 0.12, 0.5, (2.2, 1.86, 2.6), "sampling"),
+        (1.7, 0, 0.5, (1.7, 1.68, 2.4), "deployment"),
+        (0.8, 0, -0.5, (0.8, 0.5, 2.4), "deployment"),
     ],
 )
-def test_low_end_falls_until_the_worst_sample_passes(
-    typical: float, sample: float, margin_now: float, holds_up_to: float
-) -> None:
+def test_max_load_falls_until_the_verdict_agrees(limit, noise, margin_now, expected, reason):
+    """The search has proposed 2.2, from 2 to 2.4. The worst check reaches its limit at `limit`."""
     trial = make_no_fault_trial()
 
-    def decide(experiment: Experiment, _: object, limit: float = typical) -> Evidence:
-        check = make_check(0.5 if experiment.load_factor < limit else -0.5)
-        return Evidence(experiment, [check], trial.metrics)
+    def iter_verdict(experiment, _):
+        margin = 1 - experiment.load_factor / limit
+        check = make_check(margin, "errors")
+        if abs(margin) < noise:
+            check = check.model_copy(update={"status": "inconclusive"})
+        sample = replace(experiment, draw=None if noise else mock.Mock())
+        yield Evidence(sample, [check], trial.metrics)
 
-    def iter_worst_samples(experiment: Experiment, _: object) -> Iterator[Evidence]:
-        yield decide(replace(experiment, draw=mock.Mock()), None, sample)
+    base = Experiment(make_web(duration="10s").scenario)
+    runner = mock.Mock(iter_verdict=iter_verdict, prepare=lambda x, _: (x, PROBE))
+    now = [judge(trial, make_check(margin_now))]
 
-    brief = Experiment(make_web(duration="10s").scenario)
-    found = make_max_load(decide(brief, None))
-    runner = mock.Mock(
-        decide=decide, iter_worst_samples=iter_worst_samples, is_over_budget=lambda: False
-    )
-    evidence = {2.4: judge(trial, make_check(-0.5))}
-    tester = LoadTester(runner, [mock.Mock(scaled_share=1)], mock.Mock(), evidence=evidence)
-    tester.fit_rule = lambda _: tester.rule
+    found = accept(runner, base, make_max_load(now[0]), now)
 
-    lowered = lower_low_end(tester, found, [judge(trial, make_check(margin_now))])
-
-    assert holds_up_to / 1.12 <= lowered.factor.low <= holds_up_to
-    assert lowered.low_end_reason == (None if holds_up_to == 2 else "deployment")
-    assert lowered.factor.value == found.factor.value
+    assert get_ends(found.factor) == pytest.approx(expected, abs=0.01)
+    assert found.low_end_reason == reason
 
 
 def test_rate_of_users_is_that_of_their_runs_and_no_more_than_the_resources_allow() -> None:

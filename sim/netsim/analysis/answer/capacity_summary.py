@@ -33,6 +33,7 @@ def explain_max_load(runner: Runner, found: MaxLoad, summary: Summary) -> Capaci
     current = found.evidence[1.0]
     load_rps = _find_load_rps(current, summary)
     at_max_load = find_root_cause(runner, found)
+    found = found.narrow()
     at_current_load = _find_current_problem(runner, current, at_max_load)
     capacity = _describe_capacity(runner, found, at_max_load, load_rps)
     update = {

@@ -89,7 +89,7 @@ def prepare_search(runner: Runner, base: Experiment, original: Evidence) -> Load
         return None
     effort = runner.effort
     limit_s = runner.work_s + SEARCH_FRACTION * FRACTIONS[Share.MAX_LOAD] * effort.budget_s
-    return LoadSearch(runner, peaks, stop=lambda: runner.work_s > limit_s)
+    return LoadSearch(runner, peaks, stop=lambda: runner.work_s > limit_s, base=base)
 
 
 def _search(answer: Answer, base: Experiment, summary: Summary) -> CapacityLimit | None:

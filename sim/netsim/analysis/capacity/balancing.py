@@ -24,6 +24,7 @@ from netsim.network.model.entities import Model
 from netsim.results.records.accounts import ConnectionUsage
 from netsim.results.schema.summary import BalancingMechanism, UnevenBalancing
 from netsim.scenario.call_graph import list_callers_of
+from netsim.scenario.thresholds import parse_thresholds
 
 #: A full resource is idle on average if even balancing would use at most this much of it. That
 #: includes one full task of two.
@@ -123,6 +124,9 @@ def find_limiting_imbalance(
     even_factor = min((each.factor for each in saturations), default=0.0)
     if even_factor < MIN_IMBALANCE_RATIO * max_load_factor:
         return None
+    # Any other threshold is missed before a resource is full, and no formula says where.
+    if any(each.metric != "errors" for each in parse_thresholds(failing.scenario)):
+        return balancing
     return balancing.model_copy(update={"even_factor": even_factor})
 
 

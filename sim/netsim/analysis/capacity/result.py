@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from netsim.analysis.capacity.bisection import SearchResult
 from netsim.analysis.capacity.bottlenecks.base import BottleneckCandidate
@@ -65,6 +65,14 @@ class MaxLoad:
             if experiment.peak == decisive.experiment.peak:
                 return experiment
         return self.peaks[0]
+
+    def narrow(self) -> MaxLoad:
+        """Return a copy whose interval ends at the lowest load that has clearly failed."""
+        failed = (x for x, each in self.evidence.items() if each.runs and each.status == "fail")
+        high = min((x for x in failed if x > self.sustained), default=math.inf)
+        if not (self.factor.value and self.factor.high and high < self.factor.high):
+            return self
+        return replace(self, factor=replace(self.factor, high=high))
 
     def find_saturation(self) -> float | None:
         """Return the load from which a resource is full, unless the thresholds fail before that.

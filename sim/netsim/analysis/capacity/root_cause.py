@@ -17,6 +17,7 @@ from netsim.analysis.capacity.trial import Trial, get_trial
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.improvement import is_larger, is_reduced
 from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.experiment.stopping import PROBE
 from netsim.core.cause import Cause, has_trait
 from netsim.core.criteria import BUSY_UTILIZATION, SATURATED_UTILIZATION
 from netsim.core.messages import Message
@@ -41,6 +42,8 @@ MAX_CONTROL_RUNS = 5
 MIN_MARGIN_FOR_CLEAR_PASS = 0.1
 # Candidates below this fraction of the highest utilization are not tested.
 MIN_CANDIDATE_TO_TOP_UTILIZATION_RATIO = 0.85
+# A resource this busy at the highest load that passes is named even if relieving it is not enough.
+MIN_UNCONFIRMED_UTILIZATION = 0.7
 # At most this many limits are named as being reached together.
 MAX_SIMULTANEOUS_BOTTLENECKS = 4
 _UTILIZATION_CHECKS = ("utilization", "cpu")
@@ -131,7 +134,7 @@ def _find_limiting_resource(runner: Runner, search: MaxLoad) -> RootCause | None
 
     load = _choose_overload(search, capacity, has_tie=has_tie)
     if load not in search.evidence:
-        search.evidence[load] = runner.decide(search.limiting_peak.at_load(load))
+        search.evidence[load] = runner.decide_worst(search.limiting_peak.at_load(load), PROBE)
     before = _find_failure_in_one_run(runner, search.evidence[load].for_users)
     if failure and before.point_status == "pass":
         # The failure is rare, and only its runs show why.
@@ -140,7 +143,14 @@ def _find_limiting_resource(runner: Runner, search: MaxLoad) -> RootCause | None
     if has_tie and not (cause and cause.is_sufficient):
         cause = _find_joint_bottleneck(runner, before, rivals) or cause
     # No enlargement helps if the tested overload also saturates the next resource.
-    return cause or saturated
+    return cause or saturated or _name_busiest(rivals)
+
+
+def _name_busiest(rivals: list[BottleneckCandidate]) -> RootCause | None:
+    """Return the resources that are nearly full at the max load, if no enlargement has helped."""
+    full = [each for each in rivals if each.utilization >= MIN_UNCONFIRMED_UTILIZATION]
+    parts = [each for each in full if each.is_hardware_resource] or full
+    return RootCause(BottleneckCandidate.join(parts), is_sufficient=False) if parts else None
 
 
 def _find_cause_of_high_utilization(failure: Evidence) -> RootCause | None:

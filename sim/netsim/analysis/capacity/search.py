@@ -2,7 +2,7 @@
 
 1. Judge the current load. Calculate from it a load that must fail, and one that should pass.
 2. Starting there, hold each load in a long run, until a passing and a failing load are close.
-3. That bracket is the interval, which `interval` widens by the noise that the runs have shown.
+3. That bracket proposes the interval, and `acceptance` lowers it until the verdict's rule agrees.
 
 Every command takes these steps, for a swarm of any size.
 
@@ -18,6 +18,7 @@ import math
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 
+from netsim.analysis.capacity.acceptance import accept
 from netsim.analysis.capacity.bisection import SearchSpace, find_pass_fail_boundary
 from netsim.analysis.capacity.bound import MAX_LOAD_FACTOR, compute_load_bound
 from netsim.analysis.capacity.interval import estimate_max_load, lower_low_end
@@ -59,6 +60,7 @@ class LoadSearch:
         events: Yields the further evidence that a peak must pass, such as that after crashes.
         on_load: Receives each load, with all of its evidence.
         stop: Returns True once a wide interval is enough.
+        base: The experiment whose plain runs must pass at the low end, if the interval is shown.
     """
 
     runner: Runner
@@ -68,6 +70,7 @@ class LoadSearch:
     events: Callable[[Experiment, StoppingRule], Iterable[Evidence]] | None = None
     on_load: Callable[[float, Sequence[Evidence]], None] = lambda factor, evidence: None
     stop: Callable[[], bool] = lambda: False
+    base: Experiment | None = None
 
     def run(
         self, verdict: Sequence[Evidence] = (), *, first_load: float = 1.0, min_load: float = 0.0
@@ -75,8 +78,7 @@ class LoadSearch:
         """Search for the max load.
 
         Args:
-            verdict: The evidence of `Runner.iter_verdict` at the first load, which saves runs. With
-                it, the low end must also hold in the deployments that a verdict judges.
+            verdict: The evidence of `Runner.iter_verdict` at the first load, which saves runs.
             first_load: The load that is measured first.
             min_load: The lowest load of interest. The max load is 0 if even that fails.
 
@@ -116,7 +118,8 @@ class LoadSearch:
         found = MaxLoad(
             estimate, bracket, tester.peaks, tester.evidence, exhausted, tester.is_costly
         )
-        return lower_low_end(tester, found, verdict)
+        found = lower_low_end(tester, found)
+        return accept(self.runner, self.base, found, verdict) if self.base else found
 
     def _start(self, known: Sequence[Evidence], load: float) -> tuple[LoadTester, float]:
         """Measure the first load. Return a tester with what that shows, and the estimate."""
@@ -133,13 +136,13 @@ class LoadSearch:
         """Judge the latest known runs that fit a peak, or else simulate it once."""
         for evidence in reversed(known):
             if evidence.metrics and _can_stand_in_for(evidence.experiment, peak):
-                return judge_as(peak, evidence)
+                draw = evidence.experiment.draw
+                if draw is None or evidence.point_status == "fail":
+                    return judge_as(peak.with_draw(draw) if draw else peak, evidence)
         return self.runner.decide(peak, self.rule.at_most(1))
 
 
 def _can_stand_in_for(known: Experiment, peak: Experiment) -> bool:
-    if known.draw:
-        return False
     if peak.is_steady:
         return True
     return known.peak == peak.peak and known.event == "none" and known.changes == peak.changes

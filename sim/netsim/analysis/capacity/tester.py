@@ -1,8 +1,8 @@
 """Tests the loads that a search asks for, and keeps the evidence of each.
 
-A load passes if each of its peaks passes, and then each further event, such as a crash. It is held
-for long enough that its values and the trend of its backlog decide, so none stays undecided. A load
-at or above the calculated bound fails without a simulation.
+A load passes if each peak does in its worst sample, and then each further event, such as a crash.
+It is held for long enough that its values and the trend of its backlog decide, so none stays
+undecided. A load at or above the calculated bound fails without a simulation.
 """
 
 from __future__ import annotations
@@ -109,14 +109,14 @@ class LoadTester:
         lower = (each.experiment for other, each in self.evidence.items() if other <= load)
         periods_ps = (each.feedback_ps for each in lower if each.peak == peak.peak)
         experiment = replace(peak.at_load(load), feedback_ps=max(periods_ps, default=0))
-        evidence = self.runner.decide(experiment, rule)
+        evidence = self.runner.decide_worst(experiment, rule)
         if evidence.point_status == "fail" or not evidence.metrics:
             return evidence
         longer = experiment.extend(evidence.metrics, evidence.checks)
         if longer is None or _is_long_enough(evidence, longer):
             return evidence
         runs = max(1, evidence.runs * evidence.scenario.duration // longer.build().duration)
-        return self.runner.decide(longer, rule.at_most(2 * runs))
+        return self.runner.decide_worst(longer, rule.at_most(2 * runs))
 
     def record(self, load: float, at_peaks: Iterable[Evidence], rule: StoppingRule) -> None:
         """Keep the worst evidence of a load. If no peak fails, the events are simulated too.

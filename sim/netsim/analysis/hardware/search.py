@@ -64,8 +64,9 @@ MAX_ROUNDS = 3
 MAX_TUNABLE_UTILIZATION = 0.92
 #: A run corrects the calculation if a resource is this busy, and this many times as busy.
 MIN_BOTTLENECK_UTILIZATION, MIN_SURPRISE = 0.7, 1.25
-#: Plain runs that leave a size open lead to ones of up to this multiple of its cost.
-MAX_CLIMB = 2
+#: After a size that plain runs do not pass, the cost rises by this share, which then doubles each
+#: time. It ends at the second multiple of the first size's cost, or at the ample size.
+FIRST_CLIMB, MAX_CLIMB = 0.04, 2
 #: Nodes are doubled this many times to find a swarm on which all tasks fit.
 MAX_DOUBLINGS = 10
 
@@ -127,6 +128,7 @@ class HardwareSearch:
     events: dict[str, FailureCase] = field(default_factory=dict)
     best: Candidate | None = None
     found: Attainment | None = None
+    _was_refuted: bool = False
     _known: dict[object, Attainment] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
@@ -338,21 +340,20 @@ class HardwareSearch:
 
     def _confirm(self, position: int) -> None:
         """Climb from a size that has steered well to the first that is verified."""
-        dearer = self.ladder.count_up_to(MAX_CLIMB * self.ladder.sizes[position].cost_per_h)
-        sizes = self.ladder.sizes[position : max(position + 3, self.ladder.ample + 1, dearer)]
-        steered = self._build(sizes[0])
+        sizes = self.ladder.sizes
+        dearer = self.ladder.count_up_to(MAX_CLIMB * sizes[position].cost_per_h)
+        last = min(max(position + 2, self.ladder.ample, dearer - 1), len(sizes) - 1)
+        steered = self._build(sizes[position])
         self.best, self.found = steered, self._check(steered, Confidence.STEER)
-        outcomes: dict[int, tuple[Candidate, Attainment]] = {}
-
-        def is_settled(index: int) -> bool:
-            candidate, found = outcomes[index] = self._verify(sizes[index])
-            if found.is_met:
-                self.best, self.found = candidate, found
-            return found.is_met or not can_hardware_help(found)
-
-        index = find_first(is_settled, 0, len(sizes) - 1)
-        if not self.is_verified:
-            self.best, self.found = outcomes[index or 0]
+        step = FIRST_CLIMB
+        first = outcome = self._verify(sizes[position])
+        while not outcome[1].is_met and can_hardware_help(outcome[1]) and position < last:
+            within = self.ladder.count_up_to((1 + step) * sizes[position].cost_per_h) - 1
+            position = min(max(position + 1, within), last)
+            step *= 2
+            outcome = self._verify(sizes[position])
+        is_settled = outcome[1].is_met or not can_hardware_help(outcome[1])
+        self.best, self.found = outcome if is_settled else first
 
     def _verify(self, size: Size) -> tuple[Candidate, Attainment]:
         """Return a size with the settings that it needs, and the strongest evidence on it."""
@@ -360,12 +361,14 @@ class HardwareSearch:
         found = self._check(candidate, Confidence.DECIDE)
         if not found.is_met:
             return candidate, found
-        needless = self._find_needless(candidate)
+        # A swarm that has failed a verification is near its limit, and keeps all of its settings.
+        needless = () if self._was_refuted else self._find_needless(candidate)
         for repairs_left in range(MAX_ROUNDS, -1, -1):
             candidate = self._build(size, needless)
             found = self._check(candidate, Confidence.VERIFY)
             if found.is_met or not repairs_left:
                 break
+            self._was_refuted = True
             if not self._repair(size, found):
                 if not needless:
                     break

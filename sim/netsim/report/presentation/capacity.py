@@ -64,6 +64,7 @@ _EXCESS_TEXT_BY_LIMIT_CODE = {
 }
 _LOW_END_REASONS = {
     "bursts": "above that load, retries or restarts can turn a burst into a lasting overload",
+    "sampling": "a run cannot show that a higher load passes",
     "deployment": "some deployments miss a threshold above that load",
 }
 _METHOD_NOTE_CODES = ("summary.coarse_search", "summary.at_peak", "summary.unsearched_thresholds")
@@ -242,11 +243,10 @@ def _describe_imbalance(capacity: Capacity, load_rps: float) -> KeyFigure:
     assert imbalance is not None
     assert capacity.cause is not None
     resources = join_with_conjunction([render(each.cause.message) for each in capacity.bottlenecks])
-    even_load = format_rps(load_rps * (imbalance.even_factor or 0))
-    detail = (
-        f"which overloads the {resources}. {render(imbalance.to_message())} "
-        f"Even balancing would allow up to {even_load} (calculated)."
-    )
+    detail = f"which overloads the {resources}. {render(imbalance.to_message())}"
+    if imbalance.even_factor:
+        even_load = format_rps(load_rps * imbalance.even_factor)
+        detail += f" Even balancing would allow up to {even_load} (calculated)."
     return KeyFigure("Bottleneck", render(capacity.cause.message), detail)
 
 

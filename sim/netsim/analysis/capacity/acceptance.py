@@ -1,0 +1,87 @@
+"""Tests the low end of a max load by the rule of the verdict, and lowers it until that passes.
+
+The runs have a seed that the search has not seen, and no more of them are added near a limit. A
+load that passes so soon has room, so that it passes with other seeds too.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from dataclasses import replace
+
+from netsim.analysis.capacity.bisection import straighten_margin
+from netsim.analysis.capacity.result import MaxLoad
+from netsim.analysis.experiment.confidence import Confidence
+from netsim.analysis.experiment.evidence import Evidence, find_worst, take_until_failure
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.runner import Runner
+from netsim.results.schema.summary import LowEndReason
+
+#: The loads that are tested, as fractions of the proposed low end.
+FRACTIONS = (1.0, 0.93, 0.84, 0.7, 0.5, 0.25, 0.1)
+
+
+def accept(
+    runner: Runner, base: Experiment, found: MaxLoad, verdict: Sequence[Evidence]
+) -> MaxLoad:
+    """Return a max load whose low end passes. `verdict` is the evidence on the current load."""
+    value, proposed = found.factor.value, found.factor.low
+    if not (value and proposed):
+        return found
+    tested: dict[float, Evidence] = {}
+    low = 0.0
+    for load in (fraction * proposed for fraction in FRACTIONS):
+        if load <= 1 <= proposed and verdict and not any(map(_objects, verdict)):
+            low = 1.0
+            break
+        tested[load] = _run_plain(runner, base, load)
+        if not _objects(tested[load]):
+            low = load
+            break
+    if low == proposed:
+        return found
+    missed = min((load for load, each in tested.items() if _is_missed(each)), default=None)
+    is_uneven = any(each.experiment.draw or not each.runs for each in tested.values())
+    reason: LowEndReason = "deployment" if is_uneven or base.system.start == "cold" else "sampling"
+    if missed and low:
+        value = _find_crossing(tested, low, missed)
+    factor = replace(found.factor, value=value, low=low)
+    if not missed and low and factor.high:  # The same noise hides how much more may pass.
+        factor = replace(factor, high=max(factor.high, value**2 / low))
+    return replace(found, factor=factor, low_end_reason=found.low_end_reason or reason)
+
+
+def _run_plain(runner: Runner, base: Experiment, load: float) -> Evidence:
+    """Return the evidence of the verdict at a load that is furthest from passing."""
+    steady = replace(base.at_load(load), event="none", scope="load", baseline=None)
+    experiment, rule = runner.prepare(steady, Confidence.VERIFY)
+    rule = rule._replace(max_runs=min(rule.max_runs, rule.runs), expected="pass")
+    found = take_until_failure(runner.iter_verdict(experiment, rule))
+    return find_worst([each for each in found if _objects(each)] or found)
+
+
+def _objects(evidence: Evidence) -> bool:
+    """Return whether it does not pass, for a reason that a lower load may remove."""
+    if evidence.status == "fail" or evidence.needs_longer_runs or not evidence.runs:
+        return evidence.status != "pass"
+    open_checks = (each for each in evidence.checks if each.status == "inconclusive")
+    return any(each.margin is not None and each.reason is None for each in open_checks)
+
+
+def _is_missed(evidence: Evidence) -> bool:
+    return bool(evidence.runs) and (evidence.status == "fail" or _measure_margin(evidence) < 0)
+
+
+def _measure_margin(evidence: Evidence) -> float:
+    return min((straighten_margin(x) for x in evidence.checks if x.margin), default=0.0)
+
+
+def _find_crossing(tested: dict[float, Evidence], low: float, missed: float) -> float:
+    """Return where the worst check reaches its limit, below the lowest load that has missed it."""
+    met = max((load for load in tested if load < missed), default=low)
+    before = _measure_margin(tested[met]) if met in tested else 0.0
+    after = _measure_margin(tested[missed])
+    if before > 0 > after:
+        return met + (missed - met) * before / (before - after)
+    return math.sqrt(met * missed)
