@@ -20,6 +20,8 @@ from netsim.results.schema.summary import LowEndReason
 
 #: The loads that are tested, as fractions of the proposed low end.
 FRACTIONS = (1.0, 0.93, 0.84, 0.7, 0.5, 0.25, 0.1)
+#: A verdict near a limit needs long runs. If these are costly, the interval spans this factor.
+COSTLY_SPAN = 1.3
 
 
 def accept(
@@ -29,6 +31,8 @@ def accept(
     value, proposed = found.factor.value, found.factor.low
     if not (value and proposed):
         return found
+    if found.is_costly and found.factor.high:
+        proposed = min(proposed, found.factor.high / COSTLY_SPAN)
     tested: dict[float, Evidence] = {}
     low = 0.0
     for load in (fraction * proposed for fraction in FRACTIONS):
@@ -40,7 +44,7 @@ def accept(
             low = load
             break
     if low == proposed:
-        return found
+        return replace(found, factor=replace(found.factor, low=low))
     missed = min((load for load, each in tested.items() if _is_missed(each)), default=None)
     is_uneven = any(each.experiment.draw or not each.runs for each in tested.values())
     reason: LowEndReason = "deployment" if is_uneven or base.system.start == "cold" else "sampling"

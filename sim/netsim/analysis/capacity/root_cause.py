@@ -42,8 +42,6 @@ MAX_CONTROL_RUNS = 5
 MIN_MARGIN_FOR_CLEAR_PASS = 0.1
 # Candidates below this fraction of the highest utilization are not tested.
 MIN_CANDIDATE_TO_TOP_UTILIZATION_RATIO = 0.85
-# A resource this busy at the highest load that passes is named even if relieving it is not enough.
-MIN_UNCONFIRMED_UTILIZATION = 0.7
 # At most this many limits are named as being reached together.
 MAX_SIMULTANEOUS_BOTTLENECKS = 4
 _UTILIZATION_CHECKS = ("utilization", "cpu")
@@ -143,14 +141,7 @@ def _find_limiting_resource(runner: Runner, search: MaxLoad) -> RootCause | None
     if has_tie and not (cause and cause.is_sufficient):
         cause = _find_joint_bottleneck(runner, before, rivals) or cause
     # No enlargement helps if the tested overload also saturates the next resource.
-    return cause or saturated or _name_busiest(rivals)
-
-
-def _name_busiest(rivals: list[BottleneckCandidate]) -> RootCause | None:
-    """Return the resources that are nearly full at the max load, if no enlargement has helped."""
-    full = [each for each in rivals if each.utilization >= MIN_UNCONFIRMED_UTILIZATION]
-    parts = [each for each in full if each.is_hardware_resource] or full
-    return RootCause(BottleneckCandidate.join(parts), is_sufficient=False) if parts else None
+    return cause or saturated
 
 
 def _find_cause_of_high_utilization(failure: Evidence) -> RootCause | None:
@@ -364,7 +355,11 @@ def find_cause_of_failure(runner: Runner, before: Evidence) -> RootCause | None:
         return None
     before = before.for_users
     tested = []
-    for candidate in rank_bottleneck_candidates(trial)[: runner.effort.max_suspects]:
+    ranked = rank_bottleneck_candidates(trial)
+    suspects = ranked[: runner.effort.max_suspects]
+    # On full nodes, the limits of many tasks look as busy, and can crowd out the nodes.
+    hardware = [x for x in ranked if x.is_hardware_resource and x.utilization >= BUSY_UTILIZATION]
+    for candidate in suspects + [x for x in hardware[:1] if x not in suspects]:
         after = _relieve(runner, before, candidate)
         if after.runs:
             tested.append((after, candidate))
