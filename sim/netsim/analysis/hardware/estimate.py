@@ -100,11 +100,11 @@ class Estimate:
         return [equipment.nodes, spec.cores, cpus, spec.memory or math.inf, rate]
 
     def correct(self, group: str, equipment: Equipment, utilization: float) -> None:
-        """Record that a run had a far busier resource in a group than was calculated."""
+        """Record how busy a run has found the bottleneck in a group."""
         hardware = self.describe(group, equipment)
-        self._seen_demands[self.groups.index(group)] = (
-            utilization * hardware[NODES] * hardware[CPUS]
-        )
+        index = self.groups.index(group)
+        demand = utilization * hardware[NODES] * hardware[CPUS]
+        self._seen_demands[index] = max(self._seen_demands[index], demand)
 
     def evaluate(self, hardware: Float64Array) -> Figures:
         """Calculate the sizes whose hardware is given by size, group and column."""

@@ -81,6 +81,19 @@ class Ladder:
         choice = np.array([list(each).index(equipment.get(x, each[0])) for x, each in rows])
         return self._build_size(choice, self._evaluate(choice[None]), 0)
 
+    def find_larger(self, size: Size, step: float, group: str | None) -> Size | None:
+        """Return the first dearer size with more for a group, or else the last within a step."""
+        dearer = self.sizes[self.count_up_to(size.cost_per_h * (1 + 1e-9)) :]
+        if group:
+
+            def count_cpus(each: Size) -> float:
+                hardware = self._estimate.describe(group, each.groups[group])
+                return hardware[NODES] * hardware[CPUS]
+
+            return next((x for x in dearer if count_cpus(x) > count_cpus(size)), None)
+        near = [each for each in dearer if each.cost_per_h <= (1 + step) * size.cost_per_h]
+        return near[-1] if near else next(iter(dearer), None)
+
     def count_up_to(self, cost_per_h: float) -> int:
         """Return the number of sizes that cost no more than that."""
         return sum(each.cost_per_h <= cost_per_h for each in self.sizes)

@@ -229,7 +229,7 @@ class HardwareSearch:
         if self._passes(self.ladder.expected):
             return self._bisect(self.ladder.expected)
         if not self._passes(self.ladder.ample):
-            self._correct(self.ladder.ample)
+            self._correct_by_steering(self.ladder.ample)
         if not self._passes(self.ladder.ample):
             self._seek_settings(self.ladder.sizes[self.ladder.ample], MAX_SETTINGS)
         if self._passes(self.ladder.ample):
@@ -243,7 +243,7 @@ class HardwareSearch:
         position = find_first(self._passes, min(self.ladder.expected, passing), passing)
         assert position is not None
         ladder = self.ladder
-        if position and self._correct(position - 1):
+        if position and self._correct_by_steering(position - 1):
             cost_per_h = ladder.sizes[position].cost_per_h
             cheaper = sum(each.cost_per_h < cost_per_h for each in self.ladder.sizes) - 1
             better = find_first(self._passes, cheaper, cheaper) if cheaper >= 0 else None
@@ -252,23 +252,28 @@ class HardwareSearch:
             self.ladder = ladder
         return position
 
-    def _correct(self, position: int) -> bool:
-        """Let the bottleneck of a failed size correct the ladder. Return whether it has."""
+    def _correct_by_steering(self, position: int) -> bool:
         size = self.ladder.sizes[position]
-        trial = get_trial(self._check(self._build(size), Confidence.STEER).worst)
+        found = self._check(self._build(size), Confidence.STEER)
+        return self._correct(size, found, MIN_SURPRISE) is not None
+
+    def _correct(self, size: Size, found: Attainment, min_surprise: float) -> str | None:
+        """Let the bottleneck of a failed size correct the ladder. Return its group, if it has."""
+        trial = get_trial(found.worst)
         busiest = trial.busiest_resource if trial else None
         if not (trial and busiest and len(size.groups) > 1):
-            return False
+            return None
         is_hardware = has_trait(busiest.cause_code, "hardware", "traffic", "table")
         node = trial.model.nodes.get(busiest.node or "")
         if node is None or not is_hardware or busiest.cause_code in REPLICA_RESOURCE_KINDS:
-            return False
-        least = max(MIN_BOTTLENECK_UTILIZATION, MIN_SURPRISE * size.utilizations[node.group])
-        if busiest.utilization < least:
-            return False
+            return None
+        if busiest.utilization < MIN_BOTTLENECK_UTILIZATION:
+            return None
+        if busiest.utilization < min_surprise * size.utilizations[node.group]:
+            return None
         self.estimate.correct(node.group, size.groups[node.group], busiest.utilization)
         self.ladder = Ladder(self.today.system, self.estimate, self.tiers[self._tier])
-        return True
+        return node.group
 
     def _tune(self, position: int) -> int:
         """Return the position of the cheapest size that passes with a more even load."""
@@ -340,20 +345,25 @@ class HardwareSearch:
 
     def _confirm(self, position: int) -> None:
         """Climb from a size that has steered well to the first that is verified."""
-        sizes = self.ladder.sizes
-        dearer = self.ladder.count_up_to(MAX_CLIMB * sizes[position].cost_per_h)
-        last = min(max(position + 2, self.ladder.ample, dearer - 1), len(sizes) - 1)
-        steered = self._build(sizes[position])
+        size = self.ladder.sizes[position]
+        ample = self.ladder.sizes[
+            max(self.ladder.ample, min(position + 2, len(self.ladder.sizes) - 1))
+        ]
+        max_cost_per_h = max(ample.cost_per_h, MAX_CLIMB * size.cost_per_h)
+        steered = self._build(size)
         self.best, self.found = steered, self._check(steered, Confidence.STEER)
         step = FIRST_CLIMB
-        first = outcome = self._verify(sizes[position])
-        while not outcome[1].is_met and can_hardware_help(outcome[1]) and position < last:
-            within = self.ladder.count_up_to((1 + step) * sizes[position].cost_per_h) - 1
-            position = min(max(position + 1, within), last)
-            step *= 2
-            outcome = self._verify(sizes[position])
-        is_settled = outcome[1].is_met or not can_hardware_help(outcome[1])
-        self.best, self.found = outcome if is_settled else first
+        first = outcome = self._verify(size)
+        while not outcome[1].is_met and can_hardware_help(outcome[1]):
+            group = self._correct(size, outcome[1], min_surprise=0)
+            larger = self.ladder.find_larger(size, step, group)
+            if larger is None or larger.cost_per_h > max_cost_per_h:
+                outcome = first
+                break
+            # The size that a bottleneck asks for is likely to pass.
+            size, step = larger, step if group else 2 * step
+            outcome = self._verify(size)
+        self.best, self.found = outcome
 
     def _verify(self, size: Size) -> tuple[Candidate, Attainment]:
         """Return a size with the settings that it needs, and the strongest evidence on it."""
