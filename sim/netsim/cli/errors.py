@@ -19,6 +19,7 @@ from netsim.core.errors import (
     Interrupted,
     NetsimError,
     TimeLimitError,
+    WorkerDiedError,
     is_internal_error,
     summarize_error,
 )
@@ -43,6 +44,7 @@ class ExitCode(IntEnum):
     USAGE = 2
     INVALID_INPUT = 3
     LIMIT_EXCEEDED = 4
+    OUT_OF_MEMORY = 5
     INCONCLUSIVE = 98
     FAIL = 99
     INTERRUPTED = 130
@@ -122,8 +124,14 @@ def report_error(error: BaseException, *, debug: bool = False) -> ExitCode:
         print_stderr(f"Interrupted{detail}.")
         return ExitCode.INTERRUPTED
     if isinstance(error, MemoryError):
-        print_stderr("error: out of memory; lower the load or --jobs, or allow more memory")
-        return ExitCode.USAGE
+        print_stderr(
+            "error: out of memory; use fewer --jobs or a smaller swarm, or allow more memory. "
+            "`ulimit -v` also counts addresses that are only reserved"
+        )
+        return ExitCode.OUT_OF_MEMORY
+    if isinstance(error, WorkerDiedError):
+        print_stderr(f"error: {error}")
+        return ExitCode.OUT_OF_MEMORY
     if not is_internal_error(error):
         print_stderr(f"error: {error}")
         if isinstance(error, TimeLimitError):

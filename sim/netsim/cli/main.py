@@ -47,9 +47,10 @@ Get started:
 \b
 Exit codes:
   0   success                   4    hard limit exceeded (such as subnet size)
-  1   internal error            98   inconclusive
-  2   invalid command line      99   a threshold or check failed
-  3   invalid input file        130  interrupted
+  1   internal error            5    out of memory
+  2   invalid command line      98   inconclusive
+  3   invalid input file        99   a threshold or check failed
+                                130  interrupted
 """
 
 app = typer.Typer(

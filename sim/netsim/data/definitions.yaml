@@ -1025,6 +1025,9 @@ exit code:
   "4":
     meaning: A limit is exceeded, such as the number of addresses in a subnet.
     fix: Raise the limit, or pass `--ignore-limits`.
+  "5":
+    meaning: The machine has run out of memory.
+    fix: Use fewer `--jobs`, or allow more memory.
   "98":
     meaning: The runs or the input were not enough to decide a threshold or a plan.
     shown_as: [INCONCLUSIVE]

@@ -130,7 +130,7 @@ def _sample_nodes(model: Model, case: Case, min_nodes: float) -> StepSample:
         kinds_by_node[name].append(f"nodes.{model.nodes[name].group}")
     total = Counter(kind for name in nodes for kind in kinds_by_node[name])
     drained = Counter[str]()
-    chosen = []
+    chosen: list[str] = []
     for name in nodes:
         is_needed = any(drained[kind] < DRAINED_PER_KIND for kind in kinds_by_node[name])
         if is_needed or len(chosen) < min_nodes:

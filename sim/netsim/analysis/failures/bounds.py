@@ -19,10 +19,10 @@ from netsim.analysis.experiment.observation import CaseRun
 from netsim.analysis.failures.screening import Prediction, Screener
 from netsim.core.cause import CauseCode
 from netsim.core.time_units import PS_PER_S
+from netsim.network.limits.conntrack import LOAD_LIMIT_RULES
 from netsim.network.limits.open_files import open_file_limit
 from netsim.network.model.entities import Model
 from netsim.network.model.names import parse_resource_name
-from netsim.results.metrics.connection_limits import LOAD_LIMIT_RULES
 from netsim.results.records.accounts import Account
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.place import Place
@@ -205,7 +205,8 @@ def _count_requests_in_memory(model: Model, name: str) -> float:
         return (limit_bytes - spec.memory.base) / spec.memory.per_request
     node = model.tasks_of(name)[0].node
     tasks = [task for task in model.tasks.values() if task.node is node]
-    free_bytes = model.scenario.nodes[node.group].memory - sum(x.spec.memory.base for x in tasks)
+    node_bytes = model.scenario.nodes[node.group].memory or math.inf
+    free_bytes = node_bytes - sum(x.spec.memory.base for x in tasks)
     return free_bytes / sum(task.spec.memory.per_request for task in tasks)
 
 

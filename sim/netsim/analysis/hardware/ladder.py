@@ -141,7 +141,8 @@ class Ladder:
         return choices[kept]
 
     def _add_costs(self, choices: Int64Array) -> Float64Array:
-        return np.sum([each[choices[:, group]] for group, each in enumerate(self._costs)], axis=0)
+        costs = [each[choices[:, group]] for group, each in enumerate(self._costs)]
+        return np.asarray(np.sum(costs, axis=0), np.float64)
 
     def _evaluate(self, choices: Int64Array) -> Figures:
         hardware = np.stack(
@@ -176,7 +177,7 @@ def _list_costs(scenario: Scenario, group: str, offers: Sequence[Equipment]) -> 
         spec.price.per_h if spec.price and spec.price.per_h else factor * spec.cores * core_per_h
         for spec, factor in zip(specs, factors, strict=True)
     ]
-    return np.array(prices) * [each.nodes for each in offers]
+    return np.array([price * each.nodes for price, each in zip(prices, offers, strict=True)])
 
 
 def find_first(passes: Callable[[int], bool], start: int, last: int) -> int | None:

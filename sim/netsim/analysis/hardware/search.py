@@ -108,6 +108,7 @@ class HardwareSearch:
         on_step: Receives what is being simulated.
         settings: Those that the search has found so far.
         min_replicas: The replicas that it has found to be needed.
+        bottlenecks: The groups that runs have found full, with their nodes and utilization.
         reasons: For the first value of `--set` of a setting: what fails without it.
         events: For the same: the event that needs it.
         best: The most promising candidate so far.
@@ -124,6 +125,7 @@ class HardwareSearch:
     on_step: Callable[[Message], None] = lambda step: None
     settings: Changes = ()
     min_replicas: dict[str, int] = field(default_factory=dict)
+    bottlenecks: list[tuple[str, Equipment, float]] = field(default_factory=list)
     reasons: dict[str, Evidence] = field(default_factory=dict)
     events: dict[str, FailureCase] = field(default_factory=dict)
     best: Candidate | None = None
@@ -172,6 +174,8 @@ class HardwareSearch:
         model = _fit_tasks(self.today.with_changes(self.settings), self.tiers[self._tier])
         spares = self.goal.spares
         self.estimate = Estimate(model, counts, spares, self.min_replicas, self.memory_margin)
+        for each in self.bottlenecks:
+            self.estimate.correct(*each)
         self.ladder = Ladder(system, self.estimate, self.tiers[self._tier])
 
     def _build(self, size: Size, without: Changes = ()) -> Candidate:
@@ -226,8 +230,11 @@ class HardwareSearch:
 
     def _steer(self) -> int | None:
         """Return the position of the cheapest size whose steering runs pass, if any does."""
-        if self._passes(self.ladder.expected):
-            return self._bisect(self.ladder.expected)
+        for _ in range(MAX_ROUNDS):
+            if self._passes(self.ladder.expected):
+                return self._bisect(self.ladder.expected)
+            if not self._correct_by_steering(self.ladder.expected, min_surprise=1):
+                break
         if not self._passes(self.ladder.ample):
             self._correct_by_steering(self.ladder.ample)
         if not self._passes(self.ladder.ample):
@@ -252,10 +259,10 @@ class HardwareSearch:
             self.ladder = ladder
         return position
 
-    def _correct_by_steering(self, position: int) -> bool:
+    def _correct_by_steering(self, position: int, min_surprise: float = MIN_SURPRISE) -> bool:
         size = self.ladder.sizes[position]
         found = self._check(self._build(size), Confidence.STEER)
-        return self._correct(size, found, MIN_SURPRISE) is not None
+        return self._correct(size, found, min_surprise) is not None
 
     def _correct(self, size: Size, found: Attainment, min_surprise: float) -> str | None:
         """Let the bottleneck of a failed size correct the ladder. Return its group, if it has."""
@@ -271,7 +278,9 @@ class HardwareSearch:
             return None
         if busiest.utilization < min_surprise * size.utilizations[node.group]:
             return None
-        self.estimate.correct(node.group, size.groups[node.group], busiest.utilization)
+        left = size.groups[node.group]._replace(nodes=trial.scenario.nodes[node.group].count)
+        self.bottlenecks.append((node.group, left, busiest.utilization))
+        self.estimate.correct(*self.bottlenecks[-1])
         self.ladder = Ladder(self.today.system, self.estimate, self.tiers[self._tier])
         return node.group
 
@@ -341,6 +350,7 @@ class HardwareSearch:
                 self.min_replicas[str(first.params["service"])] = int(str(first.params["new"]))
             else:
                 self.settings = add_change(self.settings, change)
+        self.bottlenecks = []  # The settings may have relieved them.
         self._build_ladder()
 
     def _confirm(self, position: int) -> None:

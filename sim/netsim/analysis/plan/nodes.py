@@ -211,7 +211,7 @@ def _describe(
     assert machine.price is not None
     cost = round(machine.price.per_h * HOURS_PER_MONTH * equipment.nodes, 6)
     hardware = {"machine": machine.name, "count": equipment.nodes, "monthly_cost": cost}
-    return PlanCandidate(**dict(point) | hardware, max_headroom=max_headroom)
+    return PlanCandidate.model_validate(dict(point) | hardware | {"max_headroom": max_headroom})
 
 
 def _rank(row: PlanCandidate) -> tuple[float, int, str]:

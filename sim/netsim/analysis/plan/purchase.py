@@ -178,6 +178,7 @@ class Purchaser:
             has_goals=True,
             settings=all_nodes.settings,
             min_replicas=dict(all_nodes.min_replicas),
+            bottlenecks=list(all_nodes.bottlenecks),
         )
         if self._run_search(search, "verified"):
             return

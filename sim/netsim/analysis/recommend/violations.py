@@ -291,7 +291,7 @@ def _iter_slow_steps(evidence: Evidence) -> Iterator[tuple[str, str]]:
 
 def list_causes_to_fix(evidence: Evidence) -> list[tuple[str, str]]:
     """Return the code and place of each problem that no bottleneck shows, such as a full subnet."""
-    problems = []
+    problems: list[tuple[str, str]] = []
     if damage := find_damage(evidence):
         problems.append((damage.code, damage.where))
     if evidence.metrics:

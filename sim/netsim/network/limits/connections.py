@@ -39,6 +39,7 @@ from netsim.network.path.reachability import UnreachableError, determine_how_tar
 from netsim.scenario.call_graph import AnyEdge, Member
 from netsim.scenario.clients import get_effective_policy
 from netsim.scenario.fan_out import count_session_calls, count_visits
+from netsim.scenario.problems import PathTuple
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.work import LOCALHOST
@@ -395,7 +396,7 @@ def check_ipvs_idle_timeout(model: Model) -> Iterator[Limit]:
     if not model.scenario.swarm.uses_ipvs:
         return
     timeout_s = load_conntrack_timeouts_ps()["idle"] / PS_PER_S
-    rates = {name: peak_request_rate(load) for name, load in model.scenario.load.items()}
+    pool_rates = _estimate_rates_per_pool(model)
     for flow in list_flows(model):
         ends = filter(None, (model.tasks.get(stop[0]) for stop in flow.stops))
         if not flow.reachability.balancer or any(task.refreshes_ipvs_entries for task in ends):
@@ -410,7 +411,7 @@ def check_ipvs_idle_timeout(model: Model) -> Iterator[Limit]:
         handlers = (model.graph.get_handler(key) for key, _ in keys)
         wait_ps = min(each.cpu.mean + each.io_wait.mean for each in handlers)
         idle_s = min(wait_ps, probe_ps, client.timeout or math.inf) / PS_PER_S
-        rate = _estimate_rate_per_pool(model, flow, rates)
+        rate = pool_rates[flow.key_path, flow.member.name]
         has_response = len(flow.message_bytes) > 1
         if idle_s > timeout_s and has_response:
             detail = message("limit.ipvs_late", service=callee, idle_s=idle_s, timeout_s=timeout_s)
@@ -428,16 +429,23 @@ def check_ipvs_idle_timeout(model: Model) -> Iterator[Limit]:
         yield make_limit("ipvs-idle", where, used, timeout_s, flow.key_path, detail, fix)
 
 
-def _estimate_rate_per_pool(model: Model, flow: Flow, rates: Mapping[str, float]) -> float:
-    """Return the requests per second on a workload's pool, or on that of one task of a caller."""
-    if isinstance(flow.client, WorkloadSpec):
-        return peak_request_rate(flow.client)
-    call = next(x for x in model.graph.calls_by_caller[flow.source] if x.path == flow.key_path)
+def _estimate_rates_per_pool(model: Model) -> dict[tuple[PathTuple, str], float]:
+    """Return for each flow the requests per second on its pool, or on that of a caller's task."""
+    rates = {name: peak_request_rate(load) for name, load in model.scenario.load.items()}
     by_path = group_flows_by_path(model)
-    flows = [x for each in model.graph.pools[call] for x in by_path.get(each.path, ())]
-    if not all(rates[name] for each in flows for name in each.visits):
-        return 0.0  # The rate of users without a think time is not known, but it is high.
-    return sum(x.compute_rps(rates) for x in flows if x.member == flow.member) / len(flow.stops[0])
+    found = {
+        (flow.key_path, flow.member.name): peak_request_rate(flow.client)
+        for flow in list_flows(model)
+        if isinstance(flow.client, WorkloadSpec)
+    }
+    for calls in {id(each): each for each in model.graph.pools.values()}.values():
+        flows = [flow for call in calls for flow in by_path.get(call.path, ())]
+        # The rate of users without a think time is not known, but it is high.
+        is_known = all(rates[name] for flow in flows for name in flow.visits)
+        totals = sum_by_key((x.member.name, is_known * x.compute_rps(rates)) for x in flows)
+        for flow in flows:
+            found[flow.key_path, flow.member.name] = totals[flow.member.name] / len(flow.stops[0])
+    return found
 
 
 def _count_connections_in_turn(model: Model, flow: Flow, rate_per_s: float) -> int:
