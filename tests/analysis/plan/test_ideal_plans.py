@@ -281,9 +281,7 @@ def test_growth_needs_a_load_that_can_grow(ideal_shop: Path) -> None:
 
 def test_plan_that_runs_out_of_time_keeps_its_calculated_steps(ideal_shop: Path) -> None:
     stages = []
-    search = netsim.SearchOptions(
-        seed=41, max_time_s=1e-6, on_stage=lambda x, _: stages.append(x.stage)
-    )
+    search = netsim.SearchOptions(max_time_s=1e-6, on_stage=lambda x, _: stages.append(x.stage))
 
     plan = netsim.plan(ideal_shop, overrides=netsim.Overrides(load=7), search=search)
 

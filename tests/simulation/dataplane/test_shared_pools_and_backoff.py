@@ -75,6 +75,7 @@ def test_calls_that_share_a_pool_keep_their_sizes(keys: str) -> None:
     assert 0.5 < result.workload_metrics["users"].latency_s["p50"].value < 0.56
 
 
+@pytest.mark.slow
 def test_thirty_capped_retries_outlast_an_outage() -> None:
     users = netsim.run(loads(OUTAGE), effort="verdict").workload_metrics["users"]
 

@@ -28,6 +28,7 @@ from netsim.analysis.goals.spares import (
     iter_n_plus,
     verify_matrix,
 )
+from netsim.core.errors import Interrupted
 from netsim.network.demand import compute_demand
 from netsim.scenario.node_removal import explain_dependency_on_nodes
 from netsim.scenario.problems import PathTuple, ScenarioError
@@ -71,6 +72,8 @@ class Goal:
 
     def check(self, swarm: Experiment, confidence: Confidence) -> Attainment:
         """Test a swarm at the load of its experiment. All calls must have the same load."""
+        if self.runner.stop():  # Runs that are known do not look at the clock.
+            raise Interrupted
         if blocked := check_deployment(swarm):
             return Attainment([blocked], confidence)
         is_steering = confidence is Confidence.STEER

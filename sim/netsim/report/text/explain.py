@@ -67,9 +67,10 @@ def find_entries(name: str, entries: Sequence[Entry]) -> list[Entry]:
     def is_exact(entry: Entry) -> bool:
         return parts in map(_split, (entry.name, *entry.aliases))
 
-    def rank(entry: Entry) -> tuple[bool, int, int]:
+    def rank(entry: Entry) -> tuple[bool, bool, int, int]:
         own = _split(entry.name)
-        return not is_exact(entry), len(set(parts) - set(own)), len(own)
+        is_spelled_so = entry.name.casefold() == name.casefold()
+        return not is_spelled_so, not is_exact(entry), len(set(parts) - set(own)), len(own)
 
     return sorted((each for each in entries if is_exact(each) or _fits(parts, each)), key=rank)
 
