@@ -104,7 +104,7 @@ def test_all_problems_name_their_option():
 
 @pytest.mark.parametrize(
     ("service", "code"),
-    [("{image: redis, storage: none}", "incident.one_copy"), ("{}", "no_change.one_task")],
+    [("{image: redis, storage: none}", "no_change.one_copy"), ("{}", "no_change.one_task")],
 )
 def test_second_replica_is_not_named_for_a_broker(service, code):
     scenario = loads(SWARM, overrides=netsim.Overrides(add={"services.jobs": service}))

@@ -8,7 +8,7 @@
 cause:
   cpu:
     meaning: >-
-      The limit is the CPUs of a node. A call that times out on its way through a node that `steal` has frozen has this
+      The limit is the CPUs of a node. A call that times out on its way through a frozen node has this
       cause too.
     fix: More CPUs or more nodes.
   cpu_credits:

@@ -67,6 +67,6 @@ def explain_lack_of_change(
                 and storage != "local"
                 and _has_state(scenario, where)
             ):
-                return message("incident.one_copy", where=where)
+                return message("no_change.one_copy", where=where)
             return Message(code=reason, params={"where": where, "storage": storage})
     return message("no_change.none_helped", tried=list(dict.fromkeys(tried)))

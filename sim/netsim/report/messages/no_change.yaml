@@ -3,6 +3,7 @@ one_task: >-
   {{ where }} is down until it runs again.
   {%- if storage == "local" %} It stores data, so it needs a standby.
   {%- else %} Only a standby, or a second replica, avoids that.{% endif %}
+one_copy: "{{ where }} is down until it runs again. A second replica would not share its work, so it needs a standby."
 pinned: >-
   {{ where }} cannot run on any other node.
   {% if storage == "local" %}It stores data, so it needs a standby with automatic failover (replica_sets in a scenario).

@@ -150,6 +150,9 @@ def _keep_connections(
         values["requests"] = get_proposed("requests_per_connection") if old.pool else None
     if old.max_idle is not None and old.max_idle < old.size:
         values["max_idle"] = min(old.size, max(size, 4 * old.max_idle))
+        # A pool that opens these on demand slows its server down, and then opens all the others.
+        if isinstance(client, CallSpec) and _is_expensive_to_accept(cause, client):
+            values["min_size"] = max(old.min_size, values["max_idle"])
     shortest_ps = {"idle": get_proposed("idle_s") * PS_PER_S, "max_age": get_proposed_max_age_ps()}
     for key, least_ps in shortest_ps.items():
         if (getattr(old, key) or math.inf) < least_ps:
