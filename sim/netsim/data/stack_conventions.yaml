@@ -29,6 +29,18 @@ data_directories:
   redis: [{since: 0, path: /data}]
   valkey/valkey: [{since: 0, path: /data}]
 
+# What shows that a call uses gRPC. Source: gRPC's naming specification and examples, and the
+# documentation of the images.
+grpc:
+  # The port of gRPC's examples, and its neighbors.
+  ports: [50051, 50052, 50053, 50054, 50055, 50056, 50057, 50058, 50059]
+  # The gRPC ports of some servers, by a word in their image.
+  ports_by_image:
+    {temporalio: [7233], qdrant: [6334], milvus: [19530], tensorflow: [8500], tritonserver: [8001], dgraph: [9080],
+    zeebe: [26500], openfga: [8081], cerbos: [3593], flagd: [8013], daprd: [50001], lnd: [10009]}
+  # The client preset by the caller's program. Any other gets `grpc`.
+  clients: {python: grpcio, node: grpc-js}
+
 # One way between two zones of `--zones`.
 zone_latency:
   value: 500us

@@ -19,7 +19,13 @@ from pydantic import TypeAdapter, ValidationError
 
 from netsim.core.messages import message
 from netsim.core.units import UnitError, parse_duration, parse_fraction
-from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME, Assumption, Guess, GuessKind
+from netsim.scenario.assumptions import (
+    EXTERNAL_PROXY_SERVICE_NAME,
+    NO_CLIENT,
+    Assumption,
+    Guess,
+    GuessKind,
+)
 from netsim.scenario.findings import FINDING_DROPPED_INPUT, Finding, make_finding
 from netsim.scenario.key_paths import CALL_SELECTOR_PATTERN, find_call
 from netsim.scenario.problems import PathTuple, Problem, format_key_path, suggest_closest_name
@@ -32,10 +38,14 @@ from netsim.scenario.schema.types import SchemaModel
 from netsim.scenario.yaml_tree import YamlNode
 
 #: The only keys that can have `alternatives`.
-_CHOICE_KEYS: dict[GuessKind, tuple[str, ...]] = {
-    "proxy": ("services", EXTERNAL_PROXY_SERVICE_NAME, "software"),
-    "label": ("nodes", "*", "labels", "*"),
-    "client": ("load", "*", "connection", "new_share"),
+_CHOICE_KEYS: dict[tuple[str, ...], GuessKind] = {
+    ("services", EXTERNAL_PROXY_SERVICE_NAME, "software"): "proxy",
+    ("nodes", "*", "labels", "*"): "label",
+    ("load", "*", "connection", "new_share"): "client",
+    ("services", "*", "calls", "*", "client"): "protocol",
+    ("services", "*", "routes", "*", "calls", "*", "client"): "protocol",
+    ("services", "*", "calls", "*", "client_options", "lb_policy"): "balancing",
+    ("services", "*", "routes", "*", "calls", "*", "client_options", "lb_policy"): "balancing",
 }
 #: Where a distribution has its mean, if it is not written as a plain value.
 _PATHS_TO_MEAN = (("exponential", "mean"), ("lognormal", "mean"), ("constant",))
@@ -45,7 +55,7 @@ _CLIENT_PATTERNS = (
     ("services", "*", "routes", "*", "calls", "*"),
 )
 #: The keys of a call whose default can be marked as a guess without being written.
-_GUESSED_CALL_DEFAULTS = {"count": 1, "optional": False}
+_GUESSED_CALL_DEFAULTS = {"count": 1, "optional": False, "client": NO_CLIENT}
 
 
 class AssumedValues(NamedTuple):
@@ -108,6 +118,8 @@ def read_assumed_values(
         kind = _find_choice_kind(path)
         if kind and spec.alternatives:
             texts = map(json.dumps if kind == "label" else str, (spec.value, *spec.alternatives))
+            if kind == "protocol":
+                texts = map(_to_client_option, texts)
             guesses.append(Guess(kind, (path,), tuple(texts)))
         else:
             value = json.dumps(spec.value) if isinstance(spec.value, bool) else str(spec.value)
@@ -115,6 +127,10 @@ def read_assumed_values(
             assumed = Assumption(path, value, low, high, spec.reason or "", spec.fitted)
             assumptions.append(assumed._replace(is_incomplete=spec.incomplete))
     return AssumedValues(tuple(_fix_covered_counts(tree, assumptions)), tuple(guesses))
+
+
+def _to_client_option(name: str) -> str:
+    return "null" if name == NO_CLIENT else name
 
 
 def _fix_covered_counts(tree: YamlNode, assumptions: list[Assumption]) -> Iterator[Assumption]:
@@ -226,7 +242,7 @@ def _check_entry(tree: YamlNode, key: str, path: PathTuple, spec: AssumedSpec) -
         help = 'remove "alternatives", or give a "range"'
         yield tree.create_problem(("assumed", key, "alternatives"), "BAD_VALUE", text, help)
     model = find_schema_model_at_path(path[:-1])
-    if model is None:
+    if model is None or (path[-1], spec.value) == ("client", NO_CLIENT):
         return
     if spec.range is None:
         # Such an entry could never count, so a typing error would hide an assumption.
@@ -311,7 +327,7 @@ def _rank_in_scenario(positions: Mapping[PathTuple, int], path: PathTuple) -> tu
 
 
 def _find_choice_kind(path: PathTuple) -> GuessKind | None:
-    for kind, pattern in _CHOICE_KEYS.items():
+    for pattern, kind in _CHOICE_KEYS.items():
         if len(pattern) != len(path):
             continue
         if all(wanted in ("*", part) for wanted, part in zip(pattern, path, strict=True)):

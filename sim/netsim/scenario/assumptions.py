@@ -8,6 +8,8 @@ from netsim.scenario.problems import PathTuple, format_key_path
 
 #: Name of the service that an importer adds for a reverse proxy in another stack.
 EXTERNAL_PROXY_SERVICE_NAME = "outer-proxy"
+#: In an entry of `assumed`, this stands for a call without a `client`.
+NO_CLIENT = "none"
 #: The inputs that a stack file lacks: the nodes, the load, and every CPU time on the request path.
 Unknown = Literal["nodes", "load", "cpu"]
 
@@ -82,7 +84,17 @@ class Assumption(NamedTuple):
 
 
 GuessKind = Literal[
-    "proxy", "label", "role", "stop", "startup", "check", "client", "needs", "check_needs"
+    "proxy",
+    "label",
+    "role",
+    "stop",
+    "startup",
+    "check",
+    "client",
+    "needs",
+    "check_needs",
+    "protocol",
+    "balancing",
 ]
 
 

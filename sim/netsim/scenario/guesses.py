@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import product
 
+from netsim.core.grouping import group_by_key
 from netsim.core.units import format_exact_duration, parse_duration
 from netsim.scenario.assumptions import Guess
 from netsim.scenario.call_graph import get_call_graph
@@ -24,6 +25,7 @@ STOP_VALUES = {
 }
 #: The kinds of guesses that matter only while the tasks of their service are replaced.
 REPLACEMENT_KINDS = ("stop", "startup", "check")
+_JOINT_KINDS = ("client", "protocol", "balancing")
 #: Other values for some guesses, each with the index of its guess.
 Choice = tuple[tuple[int, str], ...]
 
@@ -31,23 +33,35 @@ Choice = tuple[tuple[int, str], ...]
 def list_guesses(scenario: Scenario, imported: Sequence[Guess]) -> tuple[Guess, ...]:
     """Return the importer's guesses, and those that the presets of the services have made.
 
-    All clients count as one guess. How a service without requests starts and stops is left out.
+    All clients count as one guess, and so do the calls with the same choices. How a service without
+    requests starts and stops is left out.
     """
     unreached = list_unreached_services(scenario)
-    guesses = [each for each in imported if each.kind not in ("client", "check")]
+    guesses = [each for each in imported if each.kind not in (*_JOINT_KINDS, "check")]
     checks = {each.subject: each for each in imported if each.kind == "check"}
     for name in scenario.services:
         if not is_assumed_service(name):
             guesses += _guess_role(scenario, name)
             guesses += _guess_stop_and_startup(scenario, name, checks.get(name))
             guesses += _guess_needs(scenario, name)
-    if clients := [each for each in imported if each.kind == "client"]:
-        guesses.append(clients[0]._replace(paths=tuple(each.paths[0] for each in clients)))
+    joint = (x for x in imported if x.kind in _JOINT_KINDS and not _is_stated(scenario, x))
+    for alike in group_by_key((_identify_joint_guess(x), x) for x in joint).values():
+        guesses.append(alike[0]._replace(paths=tuple(each.paths[0] for each in alike)))
     return tuple(
         each
         for each in {each.paths: each for each in guesses}.values()
         if each.kind not in REPLACEMENT_KINDS or each.subject not in unreached
     )
+
+
+def _identify_joint_guess(guess: Guess) -> tuple[str, ...]:
+    return (guess.kind,) if guess.kind == "client" else (guess.kind, *guess.values)
+
+
+def _is_stated(scenario: Scenario, guess: Guess) -> bool:
+    """Return whether an option confirms a guess. With `null`, the input does not show that."""
+    path = format_key_path(guess.paths[0])
+    return guess.values[0] == "null" and path in scenario.overrides.set
 
 
 def list_choices(guesses: Mapping[int, Guess]) -> list[Choice]:

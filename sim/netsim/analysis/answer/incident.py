@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from netsim.analysis.answer.guesses import GUESSES
+from netsim.analysis.answer.other_values import OTHER_VALUES
 from netsim.analysis.answer.present_problems import PRESENT_PROBLEMS
 from netsim.analysis.answer.state import Answer, add_causes
 from netsim.analysis.answer.step import Step
@@ -195,4 +196,4 @@ CHANGES = Step(
 def select_incident_steps(effort: Effort, *, tries_changes: bool) -> list[Step]:
     """Return the steps for an incident. The max load and the failure matrix are not asked for."""
     steps = [RUN_LENGTH, THRESHOLDS, GUESSES]
-    return [*steps, CHANGES] if tries_changes and effort.level != "verdict" else steps
+    return [*steps, CHANGES, OTHER_VALUES] if tries_changes and effort.level != "verdict" else steps

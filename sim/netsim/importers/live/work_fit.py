@@ -135,7 +135,7 @@ class Calibration:
         if name not in self.measured or traffic is None:
             return
         self.entry_point = self.application = name
-        callees = ["" if call.client else call.to for call in self.draft.calls.get(name, ())]
+        callees = ["" if call.has_driver else call.to for call in self.draft.calls.get(name, ())]
         if name in self.proxies and len(callees) == 1 and callees[0] in self.measured:
             self.application = callees[0]
         if traffic.is_client_side or "routes" in self.draft.services[name]:

@@ -6,11 +6,12 @@ import re
 from collections.abc import Collection, Iterator, Mapping
 
 from netsim.core.grouping import group_by_key
+from netsim.importers.stack.call_graph import StackCall
 from netsim.importers.stack.conventions import get_max_store_calls
 from netsim.importers.stack.draft import ScenarioDraft
 from netsim.scenario.assumed_values import shorten_to_distribution
-from netsim.scenario.assumptions import Assumption
-from netsim.scenario.problems import PathTuple
+from netsim.scenario.assumptions import NO_CLIENT, Assumption
+from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.schema.targets import Target
 
 #: The value of the `assumed` key: the settings of each entry, by key path.
@@ -29,7 +30,7 @@ def list_assumed_entries(draft: ScenarioDraft) -> AssumedEntries:
         if is_incomplete:
             entry["incomplete"] = True
         entries[shorten_to_distribution(path)] = entry | {"reason": reason}
-    choices = dict(draft.choices)
+    choices = draft.choices | dict(_iter_grpc_choices(draft))
     for name, workload in draft.load.items():
         policy = workload.get("connection")
         if isinstance(policy, dict) and policy.get("new_share"):
@@ -43,6 +44,28 @@ def list_assumed_entries(draft: ScenarioDraft) -> AssumedEntries:
 def list_assumptions(draft: ScenarioDraft) -> list[Assumption]:
     """Return the estimates of a draft, and the settings of calls that are guesses."""
     return [*draft.assumptions, *_iter_guessed_shares(draft), *_iter_guesses_on_stores(draft)]
+
+
+def _iter_grpc_choices(draft: ScenarioDraft) -> Iterator[tuple[PathTuple, list[object]]]:
+    """Yield whether each call with weak signs uses gRPC, and how each channel uses the tasks."""
+    for path, call in _iter_calls(draft):
+        if call.grpc_sign == "likely":
+            yield (*path, "client"), [call.grpc_client, NO_CLIENT]
+        elif call.grpc_sign == "possible" and not call.connection:
+            yield (*path, "client"), [NO_CLIENT, call.grpc_client]
+        elif call.grpc_sign and call.client_options:
+            yield (*path, "client_options", "lb_policy"), ["round_robin", "pick_first"]
+
+
+def _iter_calls(draft: ScenarioDraft) -> Iterator[tuple[PathTuple, StackCall]]:
+    """Yield the calls that no measurement has replaced, each with its key path."""
+    for name, calls in draft.calls.items():
+        if not draft.services[name].get("routes"):
+            yield from ((("services", name, "calls", i), x) for i, x in enumerate(calls))
+    for call in draft.routed_calls:
+        route = (draft.services[call.source].get("routes") or {}).get(f"/{call.to}", {})
+        if route.get("calls") == [{"to": draft.format_target(call), **call.settings}]:
+            yield ("services", call.source, "routes", f"/{call.to}", "calls", 0), call
 
 
 def _iter_guessed_shares(draft: ScenarioDraft) -> Iterator[Assumption]:
@@ -94,4 +117,6 @@ def format_assumed_key(draft: ScenarioDraft, path: PathTuple) -> str:
         call = draft.calls[str(path[1])][int(path[3])]
         target = Target.parse(call.shared_name or draft.get_target_name(call.to))
         path = (*path[:2], f"calls[to={target.name}]", *path[4:])
+    if path[2:3] == ("routes",):
+        return format_key_path(path)
     return ".".join(map(str, path))

@@ -95,7 +95,7 @@ def _count_calls_per_request(draft: ScenarioDraft) -> dict[str, dict[str, float]
         for route in routes.values():
             share = parse_fraction(route["share"]) if "share" in route else rest
             made = (
-                [(call["to"], 1) for call in route["calls"]]
+                [(call["to"].removeprefix("tasks."), 1) for call in route["calls"]]
                 if "calls" in route
                 else default.items()
             )

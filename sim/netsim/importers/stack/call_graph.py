@@ -15,7 +15,7 @@ import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
-from typing import Any
+from typing import Any, Literal
 
 from netsim.core.grouping import group_by_key
 from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
@@ -54,6 +54,8 @@ from netsim.scenario.yaml_tree import YamlNode
 CONFIDENCE_EXPLICIT, CONFIDENCE_INFERRED, CONFIDENCE_ASSUMED = "explicit", "inferred", "assumed"
 #: No request waits for a call to a service with one of these roles.
 _TELEMETRY_ROLES = ("tracing", "exporter", "shipper", "agent", "docker", "metrics")
+#: How certain it is that a call uses gRPC.
+GrpcSign = Literal["clear", "likely", "possible"]
 _LOOPBACK_PATTERN = re.compile(r"([\w+]+://([^/@]*@)?)?(localhost|127\.0\.0\.1)([:/]|$)")
 _CLI_OPTION_PATTERN = re.compile(r"--?([A-Za-z][\w.-]*)(?:=(.*))?", re.DOTALL)
 _SHELL_VARIABLE_PATTERN = re.compile(r"\$\{?(\w+)")
@@ -83,6 +85,9 @@ class StackCall:
         connection: The call's `connection` settings, if the import assumes them.
         share: The fraction of the requests that make the call.
         hosts: The members of a replica set that the caller lists, if it finds no others.
+        is_tasks: Whether the caller asks for the addresses of all tasks, as `tasks.NAME`.
+        grpc_sign: What shows that it uses gRPC, if anything does.
+        grpc_client: The client preset that it then has.
     """
 
     source: str
@@ -100,6 +105,14 @@ class StackCall:
     share: float = 1
     hosts: tuple[str, ...] = ()
     start_need: str | None = None
+    is_tasks: bool = False
+    grpc_sign: GrpcSign | None = None
+    grpc_client: str | None = None
+
+    @property
+    def has_driver(self) -> bool:
+        """Whether its client is the driver of a replica set, which chooses the member."""
+        return bool(self.client) and self.grpc_sign is None
 
     @property
     def settings(self) -> dict[str, Any]:

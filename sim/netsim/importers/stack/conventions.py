@@ -22,6 +22,11 @@ def get_pattern(name: str) -> re.Pattern[str]:
     return re.compile(_load_conventions()["patterns"][name], re.IGNORECASE)
 
 
+def get_grpc_conventions() -> dict[str, Any]:
+    """Return the ports and the client presets of gRPC."""
+    return dict(_load_conventions()["grpc"])
+
+
 def get_zone_latency() -> str:
     """Return the one-way latency that is assumed between zones."""
     return str(_load_conventions()["zone_latency"]["value"])

@@ -50,6 +50,7 @@ class ScenarioDraft:
         guessed_calls: The calls between applications that every request is assumed to make.
         store_calls: The calls from applications to data stores, each with the store's role. Their
             number and what follows from their failure are guesses.
+        routed_calls: The calls of proxies that have become routes.
         fabric: The network between the nodes, if it is not the default.
         findings: The placement constraints for which nodes were guessed.
     """
@@ -75,6 +76,7 @@ class ScenarioDraft:
     choices: dict[PathTuple, list[object]] = field(default_factory=dict)
     guessed_calls: list[StackCall] = field(default_factory=list)
     store_calls: list[tuple[StackCall, str]] = field(default_factory=list)
+    routed_calls: list[StackCall] = field(default_factory=list)
     fabric: dict[str, object] = field(default_factory=dict)
     findings: list[Finding] = field(default_factory=list)
 
@@ -111,6 +113,11 @@ class ScenarioDraft:
         sets = self.replica_sets.items()
         return next((name for name, each in sets if service == each["members"][0]), service)
 
+    def format_target(self, call: StackCall) -> str:
+        """Return the `to` of a call."""
+        name = call.shared_name or self.get_target_name(call.to)
+        return f"tasks.{name}" if call.is_tasks else name
+
     def remove_assumptions(self, path: str) -> None:
         """Remove the assumptions about all values below a dotted key path."""
         keys = tuple(path.split("."))
@@ -138,7 +145,7 @@ class ScenarioDraft:
         """Return the services that the calls and the routes of a service lead to."""
         routes = self.services.get(name, {}).get("routes") or {}
         targets = [call["to"] for route in routes.values() for call in route.get("calls", ())]
-        targets += [call.to for call in self.calls.get(name, ()) if not call.client]
+        targets += [call.to for call in self.calls.get(name, ()) if not call.has_driver]
         return [Target.parse_url(target).name for target in targets]
 
     def remove_calls(self, service: str) -> None:

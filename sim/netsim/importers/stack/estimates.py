@@ -194,6 +194,7 @@ def _add_services(
             if calls[1:] and own_name in routes:
                 targets = [call.to for call in calls]
                 settings["routes"] = _build_equal_share_proxy_routes(draft, own_name, targets)
+                _add_grpc_clients_to_routes(draft, settings["routes"], calls)
             else:
                 draft.calls[name] = calls
                 if infer_service_role(service) != "proxy" or calls[1:]:
@@ -440,6 +441,15 @@ def _build_equal_share_proxy_routes(
     """Return routes that split a proxy's requests equally between its backends."""
     draft.header_comment_sentences.append(describe_equal_split(proxy))
     return {f"/{target}": {"calls": [{"to": draft.get_target_name(target)}]} for target in targets}
+
+
+def _add_grpc_clients_to_routes(
+    draft: ScenarioDraft, routes: dict[str, Any], calls: Sequence[StackCall]
+) -> None:
+    for call in calls:
+        if call.grpc_sign:
+            routes[f"/{call.to}"]["calls"] = [{"to": draft.format_target(call), **call.settings}]
+            draft.routed_calls.append(call)
 
 
 def build_workload(target: str, rps: float) -> dict[str, Any]:

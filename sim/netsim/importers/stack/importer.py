@@ -15,6 +15,7 @@ from netsim.importers.stack.container_facts import list_container_facts
 from netsim.importers.stack.draft import ScenarioDraft
 from netsim.importers.stack.estimates import build_scenario_draft
 from netsim.importers.stack.finding_log import FindingLog
+from netsim.importers.stack.grpc import mark_grpc_calls
 from netsim.importers.stack.include import read_stack_with_env_files
 from netsim.importers.stack.lint import collect_findings
 from netsim.importers.stack.loader import Stack
@@ -136,6 +137,7 @@ class ImportedStack:
                     "why": call.evidence,
                     "line": call.line,
                     "confidence": call.confidence,
+                    **({"grpc": call.grpc_sign} if call.grpc_sign else {}),
                     **self._describe_upstream(call),
                 }
                 for call in self.service_calls
@@ -211,7 +213,7 @@ def import_parsed_stack(
 
     `load` is the total request rate in req/s. It and the `cluster` are estimated if they are None.
     """
-    graph = infer_calls(stack)
+    graph = mark_grpc_calls(stack, infer_calls(stack))
     findings = FindingLog(stack.findings)
     translator = StackTranslator(stack, findings)
     services, networks = (

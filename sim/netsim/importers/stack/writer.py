@@ -215,7 +215,7 @@ def _format_service(draft: ScenarioDraft, name: str, *, is_standalone: bool) -> 
         yield "    calls:"
         for call in calls:
             text = f"{call.confidence}, {format_location(call.file, call.line)}: {call.evidence}"
-            target = {"to": call.shared_name or draft.get_target_name(call.to)}
+            target = {"to": draft.format_target(call)}
             keys = _complete_call(draft, name, target, is_standalone=is_standalone)
             entry = f"      - {format_single_line_yaml(keys | call.settings)}"
             yield f"{entry:<{_COMMENT_COLUMN}} # {text}"

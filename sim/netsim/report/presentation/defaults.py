@@ -29,6 +29,7 @@ _CLAUSE_BY_DEFAULT: dict[DefaultName, str] = {
     "fallback": "a request fails if its call to {} does",
     "kept_connections": "the connections of {} are never replaced",
     "balancer_algorithm": "the load balancer does not take the nodes in strict turns",
+    "balancing": "the gRPC channels of {} use all tasks in turn",
     "host_profile": "the hosts are not tuned for latency, which delays {}",
 }
 _VERDICT_BY_STATUS = {"pass": "PASS", "fail": "FAIL"}
@@ -44,6 +45,8 @@ def _describe(value: str, default: DecisiveDefault) -> str:
     subject = f"each of {subjects}" if default.subjects[1:] else subjects
     if default.name == "stop":
         clause = state_stop_behavior(subject, value)
+    elif default.name == "protocol":
+        clause = f"the calls of {subjects} {'do not use' if value == 'null' else 'use'} gRPC"
     elif default.name == "start":
         clause = f"{subject}, which has no health check, starts in {value}"
     else:

@@ -67,6 +67,8 @@ DefaultName = Literal[
     "kept_connections",
     "balancer_algorithm",
     "host_profile",
+    "protocol",
+    "balancing",
 ]
 DecidedPart = Literal["runs", "max_load", "failure_matrix"]
 BalancingMechanism = Literal[

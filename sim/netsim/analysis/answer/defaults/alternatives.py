@@ -10,11 +10,12 @@ from netsim.analysis.answer.defaults.signs import MIN_EFFECT_RATIO, measure_idle
 from netsim.analysis.answer.defaults.table import DefaultUse
 from netsim.analysis.capacity.result import MaxLoad
 from netsim.analysis.experiment.evidence import Evidence
+from netsim.analysis.experiment.new_values import load_changed_values
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.recommend.gain import find_higher_max_load
 from netsim.results.schema.summary import ComparedFigure, OtherValueResult
-from netsim.scenario.problems import PathTuple
+from netsim.scenario.problems import PathTuple, format_key_path
 
 
 def estimate_load_ratio(use: DefaultUse, original: Evidence) -> float:
@@ -40,7 +41,12 @@ def compare_runs(
         runs: How many of them to repeat. Fewer than all cannot clear a default.
         main_workload: The workload whose latency is compared, unless the default is about one.
     """
-    experiment = original.experiment.with_values(_parse_alternative(use))
+    if use.default.in_guesses:  # A client's preset gives further keys.
+        options = {format_key_path(key.path): use.values[1] for key in use.keys}
+        values = load_changed_values(original.experiment.system, options)
+    else:
+        values = _parse_alternative(use)
+    experiment = original.experiment.with_values(values)
     changed = runner.decide(experiment, StoppingRule.exactly(runs))
     figure = use.default.figure
     workload = use.keys[0].subject if use.default.in_latency else main_workload

@@ -9,6 +9,7 @@
 - `max_age`: kept connections reach few tasks, and the resources suffice for 25% more load.
 - The load balancer's algorithm: with round robin, the entry nodes would choose the same task at a
   time, and a latency threshold could fail.
+- `client` and `lb_policy`: an import has guessed them, and the callee has several tasks.
 - `profile`: the delays of idle hosts are a fifth of a workload's median latency.
 
 The events are those of the scenario, the updates and the worst row. If a threshold depends on the
@@ -79,6 +80,24 @@ class Disruption(NamedTuple):
     stopped: Sequence[str] = ()
     crashed: Sequence[str] = ()
     gated: Sequence[str] = ()
+
+
+def find_guessed_clients(model: Model) -> Iterator[UnwrittenKey]:
+    """Yield the calls that may or may not use gRPC."""
+    return _find_guesses_on_calls(model, "protocol")
+
+
+def find_guessed_policies(model: Model) -> Iterator[UnwrittenKey]:
+    """Yield the gRPC channels that may or may not use all tasks."""
+    return _find_guesses_on_calls(model, "balancing")
+
+
+def _find_guesses_on_calls(model: Model, kind: GuessKind) -> Iterator[UnwrittenKey]:
+    spread = [x.path for x in model.graph.calls if any(model.tasks_of(y)[1:] for y in x.callees)]
+    for guess in (each for each in model.scenario.guesses if each.kind == kind):
+        for path in guess.paths:
+            if any(path[: len(call)] == call for call in spread):
+                yield UnwrittenKey(path, str(path[1]), guess.values)
 
 
 def find_stopped_services(

@@ -39,7 +39,7 @@ from netsim.scenario.schema.work import DEFAULT_CALL_POOL_SIZE, CallSpec
 
 @dataclass(frozen=True, kw_only=True)
 class Default:
-    """A default in which real systems differ. It has one of the five kinds of signs.
+    """A default in which real systems differ. It has one of the six kinds of signs.
 
     Attributes:
         name: Its name in results.
@@ -52,6 +52,7 @@ class Default:
         in_balancing: Finds the keys that balance the load unevenly.
         in_latency: Finds the keys that decided the latency.
         in_verdict: Finds the keys without which a threshold that passes could fail.
+        in_guesses: Finds the keys that an import has guessed, and that can decide any run.
     """
 
     name: DefaultName
@@ -63,9 +64,12 @@ class Default:
     in_balancing: Callable[[Model], Iterable[UnwrittenKey]] | None = None
     in_latency: Callable[[RunMetrics], Iterable[UnwrittenKey]] | None = None
     in_verdict: Callable[[Model, Sequence[ThresholdResult]], Iterable[UnwrittenKey]] | None = None
+    in_guesses: Callable[[Model], Iterable[UnwrittenKey]] | None = None
 
 
 DEFAULTS = (
+    Default(name="protocol", owner=CallSpec, figure="p99", in_guesses=signs.find_guessed_clients),
+    Default(name="balancing", owner=CallSpec, figure="p99", in_guesses=signs.find_guessed_policies),
     Default(
         name="start",
         owner=Image,
@@ -179,6 +183,8 @@ def find_in_own_runs(
     if is_load_failing:
         uses += _find_in_balancing(metrics.model, metrics.model, 1.0, "runs")
     for default in DEFAULTS:
+        if default.in_guesses:
+            uses += _group(default, default.in_guesses(metrics.model), "runs")
         if default.in_latency:
             uses += _group(default, default.in_latency(metrics), "runs")
         if default.in_verdict and not is_load_failing:

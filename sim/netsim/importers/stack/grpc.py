@@ -1,0 +1,172 @@
+"""Recognizes the calls of a stack that use gRPC, whose one connection stays with one task.
+
+- **Clear:** the address has a form of gRPC, such as `dns:///api:9000`, its variable has the word,
+  or its port is one that gRPC uses by convention or by the callee's own settings.
+- **Likely:** the callee serves or contains gRPC, but nothing ties that to the port of the call.
+- **Possible:** an application calls another at a bare `HOST:PORT`, where HTTP clients take a URL.
+
+A clear or likely call gets the client. All but a clear one are assumptions. A proxy whose
+configuration was read keeps its own connections, and a URL for HTTP needs a clear sign.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from netsim.importers.repository.instructions import read_instructions
+from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
+from netsim.importers.stack.call_graph import (
+    GrpcSign,
+    StackCall,
+    iter_settings_that_may_hold_addresses,
+)
+from netsim.importers.stack.conventions import get_grpc_conventions
+from netsim.importers.stack.host_names import HostResolver
+from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.programs import identify_service, infer_service_role
+from netsim.importers.stack.proxies import get_proxy
+from netsim.importers.stack.service import StackService
+from netsim.scenario.programs import list_program_and_ancestors
+
+#: gRPC-Web and a gateway to gRPC take ordinary HTTP requests.
+_WORD_PATTERN = re.compile(r"grpc(?![-_.]?(?:web|gateway|gw))", re.IGNORECASE)
+_TARGET_PATTERN = re.compile(r"(?<![\w.+-])(?:grpcs?|dns|passthrough|xds|static):(?://|(?=[a-z]))")
+_PROBE_PATTERN = re.compile(r"grpc[-_]health[-_]probe|grpcurl|grpc_cli")
+_OWN_PORT_PATTERN = re.compile(r"(?:(?:\w+://)?(?:0\.0\.0\.0|\[::\]|\*|\+)?:)?(\d{2,5})")
+_HOST_SUFFIX_PATTERN = re.compile(r"(?i)HOST(?:NAME)?$")
+_SIGNS_STRONGEST_FIRST: tuple[GrpcSign, ...] = ("clear", "likely", "possible")
+
+
+class _Address(NamedTuple):
+    """A setting with which a caller names a callee. `key` includes the name of a port's setting."""
+
+    key: str
+    text: str
+    host: str
+    port: int | None
+
+    @property
+    def has_other_scheme(self) -> bool:
+        return bool(re.search(r"(?<!tcp)://", self.text))
+
+
+class _Server(NamedTuple):
+    """What a service shows of gRPC: the ports on which it serves that, and any other sign."""
+
+    ports: frozenset[int]
+    has_sign: bool
+
+
+def mark_grpc_calls(stack: Stack, calls: Sequence[StackCall]) -> list[StackCall]:
+    """Return the calls of a stack, those that use gRPC with their client."""
+    resolver = HostResolver(stack)
+    servers = {name: _inspect_server(stack.services[name]) for name in {x.to for x in calls}}
+    marked = []
+    for call in calls:
+        is_proxied = bool(get_proxy(stack, call.source).calls)
+        if call.client or call.kind != "request" or is_proxied:
+            marked.append(call)
+            continue
+        addresses = list(_iter_addresses(resolver, call))
+        marked.append(_mark(stack, call, addresses, servers[call.to]))
+    return marked
+
+
+def _mark(stack: Stack, call: StackCall, addresses: list[_Address], server: _Server) -> StackCall:
+    callee = stack.services[call.to]
+    is_app = infer_service_role(callee) == "app"
+    signs = [_read_sign(each, server, is_app=is_app) for each in addresses]
+    if not addresses and server.has_sign and is_app:
+        signs.append("likely")
+    sign = next((each for each in _SIGNS_STRONGEST_FIRST if each in signs), None)
+    if sign is None:
+        return call
+    call = replace(call, grpc_sign=sign, grpc_client=_choose_client(stack.services[call.source]))
+    if sign == "possible":
+        return call
+    is_tasks = any(each.host.startswith("tasks.") for each in addresses) and not call.shared_name
+    call = replace(call, client=call.grpc_client, is_tasks=is_tasks)
+    # All addresses are of use only to a channel that balances over them.
+    gets_all = is_tasks or callee.get_text_at_path("deploy", "endpoint_mode") == "dnsrr"
+    if sign == "clear" and gets_all:
+        return replace(call, client_options={"lb_policy": "round_robin"})
+    return call
+
+
+def _read_sign(address: _Address, server: _Server, *, is_app: bool) -> GrpcSign | None:
+    is_named = _WORD_PATTERN.search(address.key) or _TARGET_PATTERN.search(address.text)
+    if is_named or address.port in (*server.ports, *get_grpc_conventions()["ports"]):
+        return "clear"
+    if address.has_other_scheme or not is_app or (address.port and server.ports):
+        return None
+    if server.has_sign:
+        return "likely"
+    return "possible" if address.port and f"{address.host}:" in address.text else None
+
+
+def _iter_addresses(resolver: HostResolver, call: StackCall) -> Iterator[_Address]:
+    settings = dict(_iter_settings(resolver.stack.services[call.source]))
+    for key, text in _iter_settings(resolver.stack.services[call.source]):
+        for host, port in find_hosts_and_ports_in_setting(text, key):
+            if call.to not in resolver.list_services(call.source, host):
+                continue
+            stem = _HOST_SUFFIX_PATTERN.sub("", key)
+            names = (f"{stem}{end}" for end in ("GRPC_PORT", "PORT", "port") if stem != key)
+            port_key = next((x for x in names if settings.get(x, "").isdecimal()), None)
+            if port is None and port_key:
+                yield _Address(f"{key} {port_key}", text, host, int(settings[port_key]))
+            else:
+                yield _Address(key, text, host, port)
+
+
+def _iter_settings(service: StackService) -> Iterator[tuple[str, str]]:
+    """Yield the names and values of a service's variables, options and configuration lines."""
+    variables = {key: " ".join(each.words) for key, each in service.variables.items()}
+    yield from variables.items()
+    for key, text, _ in iter_settings_that_may_hold_addresses(service):
+        if key not in variables:
+            yield key, text
+
+
+def _inspect_server(service: StackService) -> _Server:
+    conventions = get_grpc_conventions()
+    settings = dict(_iter_settings(service))
+    ports = set[int]()
+    for key, text in settings.items():
+        match = _OWN_PORT_PATTERN.fullmatch(text.strip())
+        # Next to API_HOST, API_GRPC_PORT is the port of a callee.
+        hosts = (re.sub(rf"(?i){end}$", "HOST", key) for end in ("GRPC_PORT", "PORT"))
+        is_own = all(x == key or settings.get(x, "0.0.0.0") == "0.0.0.0" for x in hosts)  # noqa: S104
+        if match and is_own and _WORD_PATTERN.search(key):
+            ports.add(int(match[1]))
+    probe = " ".join(service.health_test)
+    has_probe = bool(_PROBE_PATTERN.search(probe))
+    if has_probe:
+        ports.update(map(int, re.findall(r":(\d{2,5})\b", probe)))
+    for word in re.split(r"[/:_-]", service.image):
+        ports.update(conventions["ports_by_image"].get(word, ()))
+    dockerfile = _read_dockerfile(service)
+    exposed = [str(node.value) for node in service.get_scalars_at_path("expose")]
+    exposed += re.findall(r"(?m)^EXPOSE (.*)", dockerfile)
+    listed = {int(x) for x in re.findall(r"\d{2,5}", " ".join(exposed))}
+    ports |= {*listed, *(each.target for each in service.ports)} & {*conventions["ports"]}
+    is_named = _WORD_PATTERN.search(f"{service.name} {service.image} {service.command_text}")
+    is_built = re.search(r"(?i)grpc|\bprotoc\b", dockerfile)
+    return _Server(frozenset(ports), bool(ports or has_probe or is_named or is_built))
+
+
+def _read_dockerfile(service: StackService) -> str:
+    if service.build is None:
+        return ""
+    instructions = read_instructions(service.files.repository, service.build.dockerfile)
+    return "\n".join(f"{each.keyword} {each.text}" for each in instructions)
+
+
+def _choose_client(caller: StackService) -> str:
+    program = identify_service(caller).name
+    names = list_program_and_ancestors(program) if program else ()
+    clients = get_grpc_conventions()["clients"]
+    return str(next((clients[name] for name in names if name in clients), "grpc"))

@@ -1,0 +1,122 @@
+"""gRPC in stack files and Dockerfiles."""
+
+import pytest
+import yaml
+
+import netsim
+
+PROBE = {"healthcheck": {"test": ["CMD", "grpc_health_probe", "-addr=:9000"]}}
+LIKELY = {"image": "example/api-grpc"}
+
+
+@pytest.fixture
+def write_stack(tmp_path):
+    def write(variables, api=(), web=(), caller="web"):
+        services = {
+            caller: {
+                "image": "example/web",
+                "ports": ["80:80"],
+                "environment": variables,
+                **dict(web),
+            },
+            "api": {"image": "example/api", "deploy": {"replicas": 4}, **dict(api)},
+            "other": {"image": "example/other"},
+        }
+        (tmp_path / "stack.yml").write_text(yaml.safe_dump({"services": services}))
+        return tmp_path / "stack.yml"
+
+    return write
+
+
+def list_choices(scenario, kind="protocol"):
+    return [each.values for each in scenario.guesses if each.kind == kind]
+
+
+@pytest.mark.parametrize(
+    ("variables", "api"),
+    [
+        ({"API_ADDR": "api:50051"}, {}),
+        ({"API_ADDR": "dns:///api:9000"}, {}),
+        ({"API_URL": "grpc://api:9000"}, {}),
+        ({"Api__GrpcUrl": "http://api:81"}, {}),
+        ({"API_HOST": "api", "API_PORT": 50051}, {}),
+        ({"API_HOST": "api", "API_GRPC_PORT": 9000}, {}),
+        ({"API_ADDR": "api:9000"}, PROBE),
+        ({"API_ADDR": "api:9000"}, {"environment": {"GRPC_PORT": 9000}}),
+        ({"API_ADDR": "api:9000"}, {"command": "serve --grpc-addr=:9000"}),
+    ],
+)
+def test_clear_sign_gives_the_client(write_stack, variables, api):
+    scenario = netsim.load(write_stack(variables, api))
+
+    assert scenario.services["web"].calls[0].client == "grpc"
+    assert not list_choices(scenario)
+
+
+@pytest.mark.parametrize(
+    ("variables", "api"),
+    [
+        ({"API_URL": "http://api:8080"}, {}),
+        ({"API_URL": "http://api:8080"}, PROBE),
+        ({"API_ADDR": "api:8080"}, PROBE),
+        ({"API_GRPC_WEB_URL": "http://api:8080"}, {}),
+        ({"API_ADDR": "api:5432"}, {"image": "postgres"}),
+    ],
+)
+def test_other_protocol_gets_no_client(write_stack, variables, api):
+    scenario = netsim.load(write_stack(variables, api))
+
+    assert scenario.services["web"].calls[0].client is None
+    assert not list_choices(scenario)
+
+
+@pytest.mark.parametrize(("api", "values"), [(LIKELY, ("grpc", "null")), ({}, ("null", "grpc"))])
+def test_weak_sign_is_a_guess_that_either_value_settles(write_stack, api, values):
+    stack = write_stack({"API_ADDR": "api:9000"}, api)
+
+    assert list_choices(netsim.load(stack)) == [values]
+    for value in values:
+        assert not list_choices(netsim.load(stack, {"services.web.calls[0].client": value}))
+
+
+def test_dockerfile_shows_the_port_and_the_language(write_stack, tmp_path):
+    for name, text in (
+        ("api", "FROM golang\nEXPOSE 50051"),
+        ("web", "FROM python\nCMD python a.py"),
+    ):
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "Dockerfile").write_text(text)
+
+    scenario = netsim.load(write_stack({"API_HOST": "api"}, {"build": "api"}, {"build": "web"}))
+
+    assert scenario.services["web"].calls[0].client == "grpcio"
+    assert list_choices(scenario) == [("grpcio", "null")]
+
+
+@pytest.mark.parametrize("caller", ["web", "gateway"])
+def test_channel_to_all_tasks_is_assumed_to_balance(write_stack, caller):
+    variables = {"API_ADDR": "dns:///tasks.api:50051", "OTHER_URL": "http://other"}
+
+    scenario = netsim.load(write_stack(variables, caller=caller))
+
+    service = scenario.services[caller]
+    call = service.routes["/api"].calls[0] if service.routes else service.calls[0]
+    assert (call.to.is_tasks, call.connection.balance) == (True, "round_robin")
+    assert list_choices(scenario, "balancing") == [("round_robin", "pick_first")]
+
+
+@pytest.mark.full
+def test_guess_that_decides_has_the_result_of_the_other_value(write_stack):
+    # Four tasks of one CPU suffice for 1.5 CPUs of work, but the one task of a channel does not.
+    api = {"deploy": {"replicas": 4, "resources": {"limits": {"cpus": "1"}}}}
+    values = {"services.api.work.cpu": "30ms", "services.web.work.cpu": "1ms", "runs": 1}
+    values["services.web.calls[0].share"] = "100%"
+    overrides = netsim.Overrides(values, load_rps=50, nodes="3x4")
+    scenario = netsim.load(write_stack({"API_ADDR": "api:9000"}, api), overrides)
+
+    result = netsim.run(scenario, effort="quick", failure_matrix=False)
+
+    defaults = (each.default for each in result.summary.assumptions if each.default)
+    other = next(each.result for each in defaults if each.name == "protocol")
+    assert other.status == "fail"
+    assert other.with_alternative > 5 * other.with_default
