@@ -6,6 +6,7 @@ import pytest
 from typer.testing import CliRunner
 
 import netsim
+from netsim.analysis.compare.option_steps import list_steps
 from netsim.analysis.compare.options import list_balanced_services, plan_option
 from netsim.analysis.paired import estimate_max_load_ratio
 from netsim.analysis.sweep.ranking import estimate_change
@@ -50,6 +51,40 @@ def test_encryption_includes_the_ingress_network(file):
 
     assert networks["back"].spec.encrypted
     assert networks["ingress"].spec.encrypted
+
+
+@pytest.mark.parametrize(
+    ("option", "steps"),
+    [
+        ("encrypted", ["allow_esp", "recreate_networks"]),
+        ("networks.back.encrypted=true", ["allow_esp", "recreate_networks"]),
+        ("mtu=9000", ["raise_mtu", "recreate_networks"]),
+        ("host-mode", ["check_entry_nodes"]),
+        ("dnsrr", ["resolve_again"]),
+        ("scheduler=lc", ["set_scheduler"]),
+        ("scheduler=rr", []),
+    ],
+)
+def test_steps_follow_from_what_an_option_changes(file, option, steps):
+    found = list_steps(build_model(netsim.load(file)), apply(file, option))
+
+    assert [each.code for each in found] == [f"option.{each}" for each in steps]
+
+
+@pytest.mark.slow
+def test_cost_is_the_added_cpu_time_at_the_price_of_a_cpu(file):
+    values = {"nodes.manager.price": "30 EUR/month", "load.users.rate": "{constant: 100/s}"}
+    options = ["services.api.work.cpu=1500us", "encrypted"]
+
+    comparison = netsim.compare_options(file, options, overrides=values, runs=2, effort="verdict")
+
+    slower, encrypted = comparison.options
+    # 100 req/s take 1 ms more each. The tolerance covers the requests at the ends of a run.
+    assert slower.cpus_change.value == pytest.approx(0.1, rel=0.05)
+    assert slower.monthly_cost_change.value == pytest.approx(30 * slower.cpus_change.value)
+    assert (comparison.cpus, comparison.currency) == (3, "EUR")
+    # The noise of paired runs is a few percent, and a slower kernel takes over 1.5 times as long.
+    assert encrypted.cpus_change.high > 1.5 * encrypted.cpus_change.value > 0
 
 
 def test_encryption_lowers_an_mtu_that_would_no_longer_fit(file):

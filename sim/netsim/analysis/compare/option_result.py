@@ -23,12 +23,19 @@ class FailoverChange(AnalysisModel):
 class OptionEffect(AnalysisModel):
     """What one option changes. Each change is a paired difference with its 95% interval.
 
+    The intervals of CPU time, its cost and a calculated max load also cover a faster and a slower
+    kernel.
+
     Attributes:
         name: The option as it was given.
         reason: Why it cannot apply. It then has no figures.
         changes: Its values for `--set`, by key path.
         additions: Those for `--add`.
         network_cpu_change_s: The change of the network's CPU time along the path of a request.
+        cpus_change: The change of the busy CPUs in the whole swarm.
+        monthly_cost_change: Their share of the nodes' price, plus any nodes and traffic that it
+            adds. Null without prices.
+        steps: What the operator must do for it.
         latency_changes_s: The changes of the latencies, by metric.
         max_load_ratio: Its max load divided by today's, or else the same for the throughput.
         is_calculated: Whether that ratio comes from the utilization law instead of two searches.
@@ -48,6 +55,9 @@ class OptionEffect(AnalysisModel):
     changes: dict[str, str] = {}
     additions: dict[str, str] = {}
     network_cpu_change_s: Estimate = Estimate()
+    cpus_change: Estimate = Estimate()
+    monthly_cost_change: Estimate | None = None
+    steps: tuple[Message, ...] = ()
     latency_changes_s: dict[str, Estimate] = {}
     max_load_ratio: Estimate = Estimate()
     is_calculated: bool = False
@@ -76,6 +86,10 @@ class OptionComparisonData(AnalysisModel):
         unknowns: The inputs that are only assumed.
         failures: The thresholds that already fail today.
         options: The options, in the given order.
+        cpus: The CPUs of all nodes.
+        busy_cpus: Those that are busy today.
+        monthly_cost: Today's price of the nodes and the traffic, if it is known.
+        currency: Its currency, if one was given.
         missing_parts: What internal errors have left out.
     """
 
@@ -90,4 +104,8 @@ class OptionComparisonData(AnalysisModel):
     unknowns: tuple[Unknown, ...]
     failures: tuple[str, ...] = ()
     options: tuple[OptionEffect, ...]
+    cpus: RoundedFloat | None = None
+    busy_cpus: Estimate = Estimate()
+    monthly_cost: RoundedFloat | None = None
+    currency: str | None = None
     missing_parts: tuple[MissingPart, ...] = ()

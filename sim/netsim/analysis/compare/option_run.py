@@ -10,7 +10,15 @@ from statistics import fmean
 from typing import Any
 
 from netsim.analysis.compare.matching import Renames
+from netsim.analysis.compare.option_cost import (
+    compare_bills,
+    compare_cpu_costs,
+    compare_cpus,
+    measure_cpus,
+    widen,
+)
 from netsim.analysis.compare.option_result import FailoverChange, OptionComparisonData, OptionEffect
+from netsim.analysis.compare.option_steps import list_steps
 from netsim.analysis.compare.options import Plan, list_balanced_services, plan_option
 from netsim.analysis.compare.run_options import RunOptions
 from netsim.analysis.compare.summary_diff import list_new_findings
@@ -33,11 +41,13 @@ from netsim.core.errors import EngineError, Interrupted
 from netsim.core.messages import Message, message
 from netsim.core.metrics import list_metrics
 from netsim.core.missing_parts import collect_missing_parts, list_missing_parts
+from netsim.core.prices import HOURS_PER_MONTH
 from netsim.core.stats.compare import PerRunValues, compare_means
 from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
-from netsim.results.metrics.cost_range import measure_stage_cpu_s
+from netsim.results.cost import estimate_price
+from netsim.results.metrics.cost_range import estimate_cost_factors, measure_stage_cpu_s
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.result import ResultData
 from netsim.results.schema.failure_matrix import FailureImpact
@@ -54,6 +64,8 @@ DEFAULT_RUNS = 4
 MAX_UNCHECKED_CHANGE = 0.05
 #: Each latency is a column. With a third, the table would not fit into 100 characters.
 MAX_LATENCIES = 2
+#: The keys that decide how much CPU time the applications themselves take.
+_WORK_KEYS = frozenset(("cpu", "connect_cpu", "software", "rate", "users", "count", "share"))
 
 
 class _Variant:
@@ -65,7 +77,7 @@ class _Variant:
         self._rows: dict[str, FailureImpact | None] = {}
         self.result, metrics = self._simulate(effort="verdict", failure_matrix=False)
         assert metrics is not None
-        self._metrics = metrics
+        self.metrics = metrics
         self.profile = build_load_profile(self.result, metrics)
 
     def _simulate(self, **options: Any) -> tuple[ResultData, RunMetrics | None]:
@@ -99,7 +111,7 @@ class _Variant:
 
     def measure_stages_s(self, workload: str) -> list[dict[str, float]]:
         """Return the CPU time of a request in each network stage, for each run that has any."""
-        records = (run.workloads.get(workload) for run in self._metrics.records)
+        records = (run.workloads.get(workload) for run in self.metrics.records)
         return [measure_stage_cpu_s(record) if record else {} for record in records]
 
 
@@ -140,7 +152,10 @@ def compare_options(
             variant = _Variant(changed, settings)
             effect = _measure_effect(name, plan, today, variant, workload, latencies)
             failover = None if effort == "verdict" else _compare_crashes(today, variant, workload)
-            effects.append(effect.model_copy(update={"failover": failover}))
+            effects.append(
+                _add_costs(effect, today, variant).model_copy(update={"failover": failover})
+            )
+    price = estimate_price(scenario)
     return OptionComparisonData(
         scenario=scenario.name,
         runs=today.result.manifest.runs,
@@ -152,6 +167,10 @@ def compare_options(
         unknowns=today.result.summary.unknowns,
         failures=tuple(x.text for x in today.result.thresholds if x.status == "fail"),
         options=tuple(effects),
+        cpus=sum(node.cores for node in model.nodes.values()),
+        busy_cpus=estimate_mean(measure_cpus(today.metrics)),
+        monthly_cost=price and price.per_h * HOURS_PER_MONTH,
+        currency=price and price.currency,
         missing_parts=list_missing_parts(),
     )
 
@@ -228,6 +247,34 @@ def _measure_effect(
         bottleneck=None if is_calculated else _find_new_bottleneck(today, variant),
         lost_vips=tuple(x for x in list_balanced_services(today.model) if x not in still_balanced),
     )
+
+
+def _add_costs(effect: OptionEffect, today: _Variant, variant: _Variant) -> OptionEffect:
+    """Return an effect with its costs and steps, and with the uncertainty of the kernel's costs."""
+    factors = estimate_cost_factors(variant.model, effect.stage_changes_s)
+    # A change of the applications or the load adds CPU time that is not the kernel's.
+    of_total = None if _changes_work(today, variant) else factors
+    cost = compare_cpu_costs(today.metrics, variant.metrics)
+    bill = compare_bills(today.model, variant.model)
+    if cost and bill is not None:
+        cost = widen(cost, of_total).map_increasing(lambda each: each + bill)
+    ratio = effect.max_load_ratio
+    if effect.is_calculated:
+        change = widen(ratio.map_increasing(lambda each: each - 1), of_total)
+        ratio = change.map_increasing(lambda each: each + 1)
+    update = {
+        "network_cpu_change_s": widen(effect.network_cpu_change_s, factors),
+        "cpus_change": widen(compare_cpus(today.metrics, variant.metrics), of_total),
+        "monthly_cost_change": None if bill is None else cost,
+        "max_load_ratio": ratio,
+        "steps": list_steps(today.model, variant.model),
+    }
+    return effect.model_copy(update=update)
+
+
+def _changes_work(today: _Variant, variant: _Variant) -> bool:
+    paths = (path for path, _ in iter_changed_values(today.model.scenario, variant.model.scenario))
+    return any(not _WORK_KEYS.isdisjoint(path[2:]) for path in paths)
 
 
 def _find_new_bottleneck(today: _Variant, variant: _Variant) -> Cause | None:

@@ -9,9 +9,11 @@ from netsim.core.formatting import (
     format_bit_rate,
     format_count,
     format_duration,
+    format_number,
     format_percent,
     join_with_conjunction,
 )
+from netsim.core.prices import HOURS_PER_MONTH, format_monthly_cost
 from netsim.core.stats.intervals import Estimate
 from netsim.report.messages import render
 from netsim.report.presentation.failure_matrix import describe_client_impact
@@ -22,13 +24,16 @@ from netsim.report.text.layout import format_section, wrap
 from netsim.report.text.markdown import escape_markdown, format_markdown_table
 from netsim.report.text.page import FormattedTable, format_command_output, format_notes
 from netsim.report.text.sweep_answer import name_metric
-from netsim.results.metrics.cost_range import load_network_stack_uncertainty
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import Summary
 from netsim.scenario.findings import get_finding_kind
 
 #: The table of stages leaves out smaller shares of today's network CPU.
 _MIN_STAGE_SHARE = 0.005
+#: Fewer CPUs would get an exponent.
+_MIN_CPUS = 0.001
+#: An interval that is more lopsided is given by its ends.
+_MAX_ASYMMETRY = 2
 
 
 def render_options_text(
@@ -38,6 +43,10 @@ def render_options_text(
     return format_command_output(
         describe_header(comparison),
         format_section("OPTIONS", build_table(comparison).format(), wrap(explain(comparison))),
+        format_section(
+            "COST", build_cost_table(comparison).format(), wrap(explain_cost(comparison))
+        ),
+        format_section("WHAT TO DO", *(wrap(each, "  - ") for each in list_steps(comparison))),
         format_section("IF A NODE CRASHES", build_failover_table(comparison).format()),
         format_section("STAGES", build_stage_table(comparison).format()) if verbose else "",
         format_section("SETTINGS", build_settings_table(comparison).format()) if verbose else "",
@@ -49,11 +58,14 @@ def render_options_text(
 
 def render_options_markdown(comparison: OptionComparisonData) -> str:
     """Render the table and the notes for the summary page of a CI job."""
+    notes = [*list_steps(comparison), *list_notes(comparison)]
     paragraphs = [
         f"## netsim compare: {escape_markdown(describe_header(comparison))}",
         format_markdown_table(*build_table(comparison)),
         escape_markdown(explain(comparison)),
-        "\n".join(f"- {escape_markdown(note)}" for note in list_notes(comparison)),
+        format_markdown_table(*build_cost_table(comparison)),
+        escape_markdown(explain_cost(comparison)),
+        "\n".join(f"- {escape_markdown(note)}" for note in notes),
     ]
     return "\n\n".join(filter(None, paragraphs)) + "\n"
 
@@ -83,9 +95,62 @@ def describe_verdict(comparison: OptionComparisonData) -> tuple[str, str]:
         sentences.insert(0, f"Today's swarm already fails {failures}.")
     elif not sentences and _list_applied(comparison):
         sentences.append("No option makes a threshold fail.")
+    harmless = (x for x in _list_applied(comparison) if not (x.new_failures or x.findings))
+    sentences += filter(None, (_state_cost(comparison, each) for each in harmless))
     if refused := [option.name for option in comparison.options if option.reason]:
         sentences.append(f"{join_with_conjunction(refused)} cannot apply.")
     return "DONE", " ".join(sentences)
+
+
+def _state_cost(comparison: OptionComparisonData, option: OptionEffect) -> str:
+    """Return a sentence on the CPUs that an option costs or saves, or "" if that is in doubt."""
+    change = option.cpus_change
+    if change.value is None or (change.low or 0) * (change.high or 0) <= 0:
+        return ""
+    verb = "costs" if change.value > 0 else "saves"
+    cpus = f"{_format_cpus(abs(change.value))} of {format_number(comparison.cpus)} CPUs"
+    cost = option.monthly_cost_change and option.monthly_cost_change.value
+    if not cost:
+        return f"{option.name} {verb} {cpus}."
+    money = format_monthly_cost(abs(cost) / HOURS_PER_MONTH, comparison.currency)
+    return f"{option.name} {verb} {cpus} ({'-' if cost < 0 else '+'}{money} a month)."
+
+
+def _format_cpus(cpus: float) -> str:
+    return format_number(cpus, 2) if cpus >= _MIN_CPUS else f"{cpus:.6f}".rstrip("0").rstrip(".")
+
+
+def build_cost_table(comparison: OptionComparisonData) -> FormattedTable:
+    """Build a table of each option's CPUs, money and findings. Stored results may lack them."""
+    if comparison.cpus is None or not _list_applied(comparison):
+        return FormattedTable((), [])
+
+    def format_money(per_month: float) -> str:
+        return format_monthly_cost(per_month / HOURS_PER_MONTH, comparison.currency)
+
+    options = _list_applied(comparison)
+    busy = f"{format_number(comparison.busy_cpus.value)} of {format_number(comparison.cpus)}"
+    cells = {"Busy CPUs": [busy, *(_format_change(x.cpus_change, _format_cpus) for x in options)]}
+    if comparison.monthly_cost is not None:
+        costs = (_format_change(x.monthly_cost_change or Estimate(), format_money) for x in options)
+        cells["Per month"] = [format_money(comparison.monthly_cost), *costs]
+    cells["New findings"] = ["", *(str(len(x.findings) or "none") for x in options)]
+    names = ["today", *(option.name for option in options)]
+    return FormattedTable(("Option", *cells), list(zip(names, *cells.values(), strict=True)))
+
+
+def explain_cost(comparison: OptionComparisonData) -> str:
+    """Return what the money stands for, or how to get it."""
+    if not build_cost_table(comparison).rows:
+        return ""
+    if comparison.monthly_cost is None:
+        return "For the cost in money, give each node group a price."
+    return "CPU time counts at its share of a node's price. The bill changes only with the nodes."
+
+
+def list_steps(comparison: OptionComparisonData) -> list[str]:
+    """Say what the operator must do for each option."""
+    return [f"{x.name}: {render(step)}" for x in comparison.options for step in x.steps]
 
 
 def _list_applied(comparison: OptionComparisonData) -> list[OptionEffect]:
@@ -137,18 +202,22 @@ def _format_change(change: Estimate, format_size: Callable[[float], str]) -> str
         return "no change"
     if low <= 0 <= high:
         return f"no change (±{format_size(max(-low, high))})"
-    return f"{format_signed(value)} (±{format_size(max(value - low, high - value))})"
+    near, far = sorted((value - low, high - value))
+    if far > _MAX_ASYMMETRY * near:
+        smaller, larger = sorted((abs(low), abs(high)))
+        return f"{format_signed(value)} ({format_size(smaller)} to {format_size(larger)})"
+    return f"{format_signed(value)} (±{format_size(far)})"
 
 
 def explain(comparison: OptionComparisonData) -> str:
     """Return what the table's figures mean."""
-    sentences = ['± is only the noise (95%). "No change" has the largest that is possible.']
+    sentences = [
+        'An interval covers the noise (95%). "No change" has the largest that is possible.'
+    ]
     if comparison.network_cpu_s.value:
-        spread = load_network_stack_uncertainty()
-        sentences.append(
-            f"Network CPU is the mean along the path of {comparison.workload}. On your hosts, it "
-            f"and its changes can be {1 / spread.faster:.2g} to {spread.slower:.2g} times these."
-        )
+        sentences.append(f"Network CPU is the mean along the path of {comparison.workload}.")
+    if comparison.cpus is not None:
+        sentences.append("For CPU time, an interval also covers faster and slower hosts.")
     if calculated := [option.name for option in comparison.options if option.is_calculated]:
         names = join_with_conjunction(calculated)
         sentences.append(f"For {names}, the max load is calculated from the utilizations.")

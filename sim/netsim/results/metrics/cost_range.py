@@ -144,6 +144,14 @@ def measure_stage_cpu_s(record: WorkloadRecord) -> dict[str, float]:
     }
 
 
+def estimate_cost_factors(model: Model, stages_s: Mapping[str, float]) -> ValueRange:
+    """Return the factors for some stages' CPU time in the fastest and the slowest stack."""
+    ends = _list_stage_cost_factors(model, load_network_stack_uncertainty())
+    sizes_s = {name: abs(time_s) for name, time_s in stages_s.items()}
+    low, high = (_compute_time_weighted_mean_factor(sizes_s, each) for each in ends)
+    return ValueRange(low=low, high=high)
+
+
 def _list_stage_cost_factors(
     model: Model, spread: NetworkStackTimeUncertainty
 ) -> tuple[dict[str, float], dict[str, float]]:
