@@ -14,6 +14,7 @@ from netsim.cli.main import app
 from netsim.core.errors import EngineError
 from netsim.core.stats.intervals import Estimate
 from netsim.network.build import build_model
+from netsim.results.metrics.cost_range import load_network_stack_uncertainty
 
 TEXT = """netsim: 1
 duration: 2s
@@ -118,7 +119,10 @@ def test_options_get_paired_changes_or_a_reason(file):
 
     encrypted, host_mode, same, invalid = comparison.options
     change = encrypted.network_cpu_change_s
-    assert 0 < 0.9 * change.value < change.low < change.high < 1.1 * change.value
+    # The noise is under 10%, and the rest of the interval is that of the kernel's costs.
+    spread = load_network_stack_uncertainty()
+    assert change.low * spread.faster == pytest.approx(change.value, rel=0.1)
+    assert change.high / spread.slower == pytest.approx(change.value, rel=0.1)
     assert sum(encrypted.stage_changes_s.values()) == pytest.approx(change.value)
     assert {"esp.encrypt", "esp.decrypt"} <= set(encrypted.added_stages)
     assert encrypted.latency_changes_s["users.latency.p95"].value > 0
@@ -143,7 +147,8 @@ def test_calculated_max_load_agrees_with_the_throughput_of_saturated_cpus(file):
     assert expected < 0.97
     assert option.is_calculated
     assert ratio.value == pytest.approx(expected, abs=0.02)
-    assert ratio.high - ratio.low < 0.06
+    spread = load_network_stack_uncertainty()
+    assert (1 - ratio.low) / spread.slower - (1 - ratio.high) * spread.faster < 0.06
     assert option.failover.after.failed.value > 0
 
 

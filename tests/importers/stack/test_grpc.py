@@ -60,6 +60,7 @@ def test_clear_sign_gives_the_client(write_stack, variables, api):
         ({"API_URL": "http://api:8080"}, PROBE),
         ({"API_ADDR": "api:8080"}, PROBE),
         ({"API_GRPC_WEB_URL": "http://api:8080"}, {}),
+        ({"SMTP_ADDR": "api:1025"}, {}),
         ({"API_ADDR": "api:5432"}, {"image": "postgres"}),
     ],
 )
@@ -77,6 +78,15 @@ def test_weak_sign_is_a_guess_that_either_value_settles(write_stack, api, values
     assert list_choices(netsim.load(stack)) == [values]
     for value in values:
         assert not list_choices(netsim.load(stack, {"services.web.calls[0].client": value}))
+
+
+@pytest.mark.parametrize(
+    "api", [{"environment": {"PORT": 50051}}, {"ports": ["${API_GRPC_PORT:-9000}"]}]
+)
+def test_server_without_a_caller_is_likely_called_by_the_only_entry(write_stack, api):
+    calls = netsim.import_stack(write_stack({}, api)).service_calls
+
+    assert [(x.source, x.to, x.grpc_sign) for x in calls] == [("web", "api", "likely")]
 
 
 def test_dockerfile_shows_the_port_and_the_language(write_stack, tmp_path):

@@ -74,10 +74,15 @@ def list_admin_ports(service: StackService) -> list[int]:
     return list(_load_conventions()["admin_ports"].get(service.image_name, ()))
 
 
+def list_ports_of_other_protocols() -> set[int]:
+    """Return the well-known ports that receive no web requests."""
+    return {port for ports in _load_conventions()["other_ports"].values() for port in ports}
+
+
 def list_web_ports(service: StackService) -> list[StackPort]:
     """Return the published TCP ports that can carry web requests, the most likely first."""
     web = _load_conventions()["web_ports"]
-    other = {port for ports in _load_conventions()["other_ports"].values() for port in ports}
+    other = list_ports_of_other_protocols()
     other.update(list_admin_ports(service))
     return sorted(
         (port for port in service.ports if port.protocol == "tcp" and port.target not in other),

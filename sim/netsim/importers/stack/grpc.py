@@ -4,26 +4,35 @@
   or its port is one that gRPC uses by convention or by the callee's own settings.
 - **Likely:** the callee serves or contains gRPC, but nothing ties that to the port of the call.
 - **Possible:** an application calls another at a bare `HOST:PORT`, where HTTP clients take a URL.
+  In a stack that uses gRPC elsewhere, so is any call without a URL.
 
 A clear or likely call gets the client. All but a clear one are assumptions. A proxy whose
-configuration was read keeps its own connections, and a URL for HTTP needs a clear sign.
+configuration was read keeps its own connections, and a URL for HTTP needs the word or the
+port. A gRPC server without a caller is called by the only application that users can reach.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
 from netsim.importers.repository.instructions import read_instructions
 from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
 from netsim.importers.stack.call_graph import (
+    CONFIDENCE_INFERRED,
     GrpcSign,
     StackCall,
     iter_settings_that_may_hold_addresses,
 )
-from netsim.importers.stack.conventions import get_grpc_conventions
+from netsim.importers.stack.conventions import (
+    get_grpc_conventions,
+    is_for_operators,
+    is_one_shot,
+    list_ports_of_other_protocols,
+    list_web_ports,
+)
 from netsim.importers.stack.host_names import HostResolver
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import identify_service, infer_service_role
@@ -53,6 +62,9 @@ class _Address(NamedTuple):
         return bool(re.search(r"(?<!tcp)://", self.text))
 
 
+_NO_ADDRESS = _Address("", "", "", None)
+
+
 class _Server(NamedTuple):
     """What a service shows of gRPC: the ports on which it serves that, and any other sign."""
 
@@ -63,27 +75,56 @@ class _Server(NamedTuple):
 def mark_grpc_calls(stack: Stack, calls: Sequence[StackCall]) -> list[StackCall]:
     """Return the calls of a stack, those that use gRPC with their client."""
     resolver = HostResolver(stack)
-    servers = {name: _inspect_server(stack.services[name]) for name in {x.to for x in calls}}
+    servers = {name: _inspect_server(each) for name, each in stack.services.items()}
+    is_used = any(x.has_sign for name, x in servers.items() if _is_app(stack.services[name]))
     marked = []
-    for call in calls:
+    for call in (*calls, *_iter_calls_to_unused_servers(stack, calls, servers)):
         is_proxied = bool(get_proxy(stack, call.source).calls)
         if call.client or call.kind != "request" or is_proxied:
             marked.append(call)
             continue
         addresses = list(_iter_addresses(resolver, call))
-        marked.append(_mark(stack, call, addresses, servers[call.to]))
+        is_app = _is_app(stack.services[call.to])
+        signs = [
+            _read_sign(each, servers[call.to], is_app=is_app, is_used=is_used)
+            for each in addresses or [_NO_ADDRESS]
+        ]
+        sign = next((each for each in _SIGNS_STRONGEST_FIRST if each in signs), None)
+        marked.append(_mark(stack, call, addresses, sign) if sign else call)
     return marked
 
 
-def _mark(stack: Stack, call: StackCall, addresses: list[_Address], server: _Server) -> StackCall:
+def _is_app(service: StackService) -> bool:
+    return infer_service_role(service) == "app"
+
+
+def _iter_calls_to_unused_servers(
+    stack: Stack, calls: Sequence[StackCall], servers: Mapping[str, _Server]
+) -> Iterator[StackCall]:
+    called = {call.to for call in calls if call.kind == "request"}
+    running = {name: x for name, x in stack.services.items() if x.has_tasks and not is_one_shot(x)}
+    entries = [
+        name
+        for name, service in running.items()
+        if infer_service_role(service) in ("app", "proxy") and not get_proxy(stack, name).calls
+        if any(port.target not in servers[name].ports for port in list_web_ports(service))
+        if not (servers[name].ports or is_for_operators(service))
+    ]
+    if len(entries) != 1:
+        return
+    (caller,) = entries
+    for name, service in running.items():
+        is_unused = name not in called and servers[name].ports and _is_app(service)
+        calls_back = any((call.source, call.to) == (name, caller) for call in calls)
+        if is_unused and not calls_back and stack.list_shared_networks(caller, name):
+            evidence = f"{name} serves gRPC, and has no other caller"
+            yield StackCall(
+                caller, name, evidence, *service.location, CONFIDENCE_INFERRED, "request"
+            )
+
+
+def _mark(stack: Stack, call: StackCall, addresses: list[_Address], sign: GrpcSign) -> StackCall:
     callee = stack.services[call.to]
-    is_app = infer_service_role(callee) == "app"
-    signs = [_read_sign(each, server, is_app=is_app) for each in addresses]
-    if not addresses and server.has_sign and is_app:
-        signs.append("likely")
-    sign = next((each for each in _SIGNS_STRONGEST_FIRST if each in signs), None)
-    if sign is None:
-        return call
     call = replace(call, grpc_sign=sign, grpc_client=_choose_client(stack.services[call.source]))
     if sign == "possible":
         return call
@@ -96,15 +137,23 @@ def _mark(stack: Stack, call: StackCall, addresses: list[_Address], server: _Ser
     return call
 
 
-def _read_sign(address: _Address, server: _Server, *, is_app: bool) -> GrpcSign | None:
+def _read_sign(
+    address: _Address, server: _Server, *, is_app: bool, is_used: bool
+) -> GrpcSign | None:
+    """Return what one address shows. `is_used` says that the stack has gRPC somewhere."""
     is_named = _WORD_PATTERN.search(address.key) or _TARGET_PATTERN.search(address.text)
     if is_named or address.port in (*server.ports, *get_grpc_conventions()["ports"]):
         return "clear"
+    if _WORD_PATTERN.search(address.host) and is_app:  # .NET writes a channel's address as a URL.
+        return "likely"
     if address.has_other_scheme or not is_app or (address.port and server.ports):
+        return None
+    if address.port in list_ports_of_other_protocols():
         return None
     if server.has_sign:
         return "likely"
-    return "possible" if address.port and f"{address.host}:" in address.text else None
+    is_bare = address.key and address.port and f"{address.host}:" in address.text
+    return "possible" if is_bare or is_used else None
 
 
 def _iter_addresses(resolver: HostResolver, call: StackCall) -> Iterator[_Address]:
@@ -140,8 +189,12 @@ def _inspect_server(service: StackService) -> _Server:
         # Next to API_HOST, API_GRPC_PORT is the port of a callee.
         hosts = (re.sub(rf"(?i){end}$", "HOST", key) for end in ("GRPC_PORT", "PORT"))
         is_own = all(x == key or settings.get(x, "0.0.0.0") == "0.0.0.0" for x in hosts)  # noqa: S104
-        if match and is_own and _WORD_PATTERN.search(key):
+        if not (match and is_own):
+            continue
+        is_usual = key.upper() == "PORT" and int(match[1]) in conventions["ports"]
+        if is_usual or _WORD_PATTERN.search(key):
             ports.add(int(match[1]))
+    ports.update(each.target for each in service.ports if _WORD_PATTERN.search(each.node.text))
     probe = " ".join(service.health_test)
     has_probe = bool(_PROBE_PATTERN.search(probe))
     if has_probe:

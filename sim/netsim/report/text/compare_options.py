@@ -211,13 +211,11 @@ def _format_change(change: Estimate, format_size: Callable[[float], str]) -> str
 
 def explain(comparison: OptionComparisonData) -> str:
     """Return what the table's figures mean."""
-    sentences = [
-        'An interval covers the noise (95%). "No change" has the largest that is possible.'
-    ]
+    sentences = ['Intervals cover the noise (95%). "No change" has the largest that is possible.']
     if comparison.network_cpu_s.value:
         sentences.append(f"Network CPU is the mean along the path of {comparison.workload}.")
     if comparison.cpus is not None:
-        sentences.append("For CPU time, an interval also covers faster and slower hosts.")
+        sentences.append("For CPU time, they also cover faster and slower hosts.")
     if calculated := [option.name for option in comparison.options if option.is_calculated]:
         names = join_with_conjunction(calculated)
         sentences.append(f"For {names}, the max load is calculated from the utilizations.")
