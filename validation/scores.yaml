@@ -756,6 +756,17 @@ scores:
     largest_miss: None, but a later batch of `advice-harm` has a miss
     command: python -m tools.consistency --checks advice-harm patch-harm unsafe-store
     hardware: netsim
+  - what: The known cure of an incident on a small swarm
+    kind: null
+    lab: validation/advice
+    agree: 8
+    cases: 10
+    blind: true
+    tolerance: Among the first two recommendations of `--event`
+    largest_miss: Retries instead of a proxy's check, for a task that answers with errors
+    command: ""
+    hardware: netsim
+    model_labelled: true
   - what: Public reports of slow networking
     kind: advice
     lab: validation/advice
@@ -790,6 +801,17 @@ scores:
     hardware: files
     model_labelled: true
     is_worst_of_kind: true
+  - what: gRPC in public Compose files, half of which use it
+    kind: null
+    lab: validation
+    agree: 14
+    cases: 19
+    blind: true
+    tolerance: Each call is right, or an assumption
+    largest_miss: Addresses that are only in the code. An earlier rule got 16 of 20 other files right
+    command: ""
+    hardware: files
+    model_labelled: true
   - what: Risks that an operator would name in them
     kind: risks
     lab: validation

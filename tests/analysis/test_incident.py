@@ -120,6 +120,8 @@ def test_frozen_node_fails_its_share_of_the_calls_while_it_is_frozen():
     assert event.failure_period.during == pytest.approx(450, abs=64)
     assert event.failure_period.after < 10
     assert event.failure_period.event_s == 90
+    # Gossip drops the node within seconds, and from then on only the channel holds on to it.
+    assert (event.cause.code, event.cause.where) == ("dead_connection", "pricing")
 
 
 @pytest.mark.full

@@ -204,18 +204,18 @@ def _format_change(change: Estimate, format_size: Callable[[float], str]) -> str
         return f"no change (±{format_size(max(-low, high))})"
     near, far = sorted((value - low, high - value))
     if far > _MAX_ASYMMETRY * near:
-        smaller, larger = sorted((abs(low), abs(high)))
-        return f"{format_signed(value)} ({format_size(smaller)} to {format_size(larger)})"
+        ends = (format_signed(end).removeprefix("+") for end in (low, high))
+        return f"{format_signed(value)} ({' to '.join(ends)})"
     return f"{format_signed(value)} (±{format_size(far)})"
 
 
 def explain(comparison: OptionComparisonData) -> str:
     """Return what the table's figures mean."""
-    sentences = ['Intervals cover the noise (95%). "No change" has the largest that is possible.']
-    if comparison.network_cpu_s.value:
-        sentences.append(f"Network CPU is the mean along the path of {comparison.workload}.")
+    sentences = ['"No change" has the largest that is possible. Intervals cover the noise (95%).']
     if comparison.cpus is not None:
         sentences.append("For CPU time, they also cover faster and slower hosts.")
+    if comparison.network_cpu_s.value:
+        sentences.append(f"Network CPU is the mean along the path of {comparison.workload}.")
     if calculated := [option.name for option in comparison.options if option.is_calculated]:
         names = join_with_conjunction(calculated)
         sentences.append(f"For {names}, the max load is calculated from the utilizations.")

@@ -23,6 +23,8 @@ from netsim.results.records.run_record import WorkloadRecord
 from netsim.results.schema.resources import ResourceMetrics
 from netsim.results.schema.workloads import ValueRange, WorkloadMetrics
 from netsim.scenario.fan_out import get_fan_out
+from netsim.scenario.lost_nodes import list_lost_nodes
+from netsim.scenario.schema.fault_spec import Damage
 from netsim.scenario.schema.load import WorkloadSpec
 
 _LATENCY_COMPONENTS_USING_CPU = frozenset({*STAGE_DESCRIPTIONS, "app.work"}).difference(
@@ -266,6 +268,9 @@ def _list_cpus_and_links(
         model.entry_nodes() if edge.source == OUTSIDE_ENDPOINT else (edge.source, *edge.callees)
     )
     nodes |= {model.nodes[name].machine for name in nodes if name in model.nodes}
+    # The CPUs of a frozen node look busy, but a faster kernel would not change that.
+    freezes = (fault for fault in model.scenario.faults if fault.kind.damage is Damage.CPU)
+    nodes.difference_update(*(list_lost_nodes(model.scenario, fault) for fault in freezes))
 
     kinds = {name: each.kind for name, each in resources.items() if each.node in nodes}
     cpus = [name for name, kind in kinds.items() if kind == "cpu"]

@@ -9,6 +9,7 @@ from netsim.network.limits.max_connections import find_connection_cap
 from netsim.results.records.failures import Mechanism
 from netsim.simulation.dataplane.failures.failure import Failure
 from netsim.simulation.dataplane.failures.missing_tasks import (
+    explain_connection_to_frozen_task,
     explain_outage,
     explain_unavailable_task,
 )
@@ -48,6 +49,8 @@ def name_failure(failure: Failure) -> NamedFailure:
 
 
 def _explain_recorded_reason(failure: Failure) -> NamedFailure:
+    if named := explain_connection_to_frozen_task(failure):
+        return named
     if failure.frozen_node:
         return _explain_cpu(failure)
     if named := explain_wait_for_members(failure) or explain_unavailable_task(failure):

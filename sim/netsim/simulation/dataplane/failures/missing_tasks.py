@@ -44,9 +44,6 @@ def explain_unavailable_task(failure: Failure) -> NamedFailure | None:
             ejects_task=_ejects_task(failure),
         )
     server = failure.call.server
-    if server and _keeps_connection_to_frozen_task(failure):
-        setting = _find_client_setting(failure, Mechanism.DEAD_CONNECTION)
-        return _explain_dead_connection(failure)._replace(task=server.name, client_setting=setting)
     life = failure.life
     is_starting = failure.time_ps < life.listening_ps and life.stopped_ps == NEVER
     if server and is_starting and failure.row.reason in (Reason.WORKERS, Reason.BACKLOG):
@@ -54,11 +51,17 @@ def explain_unavailable_task(failure: Failure) -> NamedFailure | None:
     return None
 
 
-def _keeps_connection_to_frozen_task(failure: Failure) -> bool:
-    """Return whether an overlay entry is missing only because Swarm has given up a frozen node."""
+def explain_connection_to_frozen_task(failure: Failure) -> NamedFailure | None:
+    """Blame a caller that still uses a task which Swarm has given up, because it is frozen."""
     server = failure.call.server
-    has_no_entry = failure.row.reason == Reason.NO_SERVER_ENTRY and failure.is_on_silent_connection
-    return bool(server and has_no_entry and failure.was_frozen(server.node))
+    if not (server and failure.is_on_silent_connection and failure.was_frozen(server.node)):
+        return None
+    is_removed = failure.life.removed_ps <= failure.time_ps
+    is_given_up = is_removed or failure.row.reason == Reason.NO_SERVER_ENTRY
+    if not is_given_up or failure.call.client.discovery_interval_ps is not None:
+        return None
+    setting = _find_client_setting(failure, Mechanism.DEAD_CONNECTION)
+    return _explain_dead_connection(failure)._replace(task=server.name, client_setting=setting)
 
 
 def _explain_dead_connection(failure: Failure) -> NamedFailure:
