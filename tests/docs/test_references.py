@@ -81,7 +81,8 @@ def test_fault_and_operation_fragments_are_valid(tmp_path: Path) -> None:
     for group in base["nodes"].values():
         group["labels"] = {"rack": "a", "site": "east"}
 
-    for fragment in fragments:
+    # The commands of the page run its whole scenarios.
+    for fragment in (each for each in fragments if each.keys().isdisjoint(("netsim", "extends"))):
         (tmp_path / "scenario.yaml").write_text(yaml.safe_dump(base | fragment))
         assert not netsim.check(tmp_path / "scenario.yaml").problems
 

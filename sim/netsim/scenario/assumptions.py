@@ -96,6 +96,7 @@ GuessKind = Literal[
     "protocol",
     "balancing",
 ]
+CALL_GUESS_KINDS = ("protocol", "balancing")
 
 
 class Guess(NamedTuple):

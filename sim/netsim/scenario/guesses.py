@@ -7,7 +7,7 @@ from itertools import product
 
 from netsim.core.grouping import group_by_key
 from netsim.core.units import format_exact_duration, parse_duration
-from netsim.scenario.assumptions import Guess
+from netsim.scenario.assumptions import CALL_GUESS_KINDS, Guess
 from netsim.scenario.call_graph import get_call_graph
 from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.problems import format_key_path
@@ -25,7 +25,7 @@ STOP_VALUES = {
 }
 #: The kinds of guesses that matter only while the tasks of their service are replaced.
 REPLACEMENT_KINDS = ("stop", "startup", "check")
-_JOINT_KINDS = ("client", "protocol", "balancing")
+_JOINT_KINDS = ("client", *CALL_GUESS_KINDS)
 #: Other values for some guesses, each with the index of its guess.
 Choice = tuple[tuple[int, str], ...]
 

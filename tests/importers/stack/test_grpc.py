@@ -29,7 +29,7 @@ def write_stack(tmp_path):
 
 
 def list_choices(scenario, kind="protocol"):
-    return [each.values for each in scenario.guesses if each.kind == kind]
+    return [each.values for each in scenario.call_guesses if each.kind == kind]
 
 
 @pytest.mark.parametrize(

@@ -56,6 +56,8 @@ AssumptionKind = Literal[
     "default",
 ]
 DefaultName = Literal[
+    "protocol",
+    "balancing",
     "start",
     "stop",
     "needs",
@@ -67,8 +69,6 @@ DefaultName = Literal[
     "kept_connections",
     "balancer_algorithm",
     "host_profile",
-    "protocol",
-    "balancing",
 ]
 DecidedPart = Literal["runs", "max_load", "failure_matrix"]
 BalancingMechanism = Literal[

@@ -57,7 +57,7 @@ def compare_runs(
     low, high = sorted((before, after))
     is_similar = high <= MIN_EFFECT_RATIO * low or use.default.in_verdict
     is_alike = is_similar and changed.status == original.status
-    if is_alike and runs >= original.runs:
+    if is_alike and runs >= original.runs and not use.default.in_guesses:
         return None
     result = OtherValueResult(
         figure=figure, with_default=before, with_alternative=after, status=changed.status
