@@ -19,6 +19,7 @@ from netsim.report.html.utilization import format_resource_label, format_utiliza
 from netsim.report.presentation.view import Detail
 from netsim.report.template_cache import open_template_cache
 from netsim.report.text.run_sections import drop_repeats
+from netsim.report.text.workloads import iter_workload_notes
 from netsim.results.figures import measure_request_rates
 from netsim.results.io import format_csv
 from netsim.results.metrics.one_run import get_timeline
@@ -91,6 +92,7 @@ def _create_environment() -> jinja2.Environment:
         utilization=format_utilization,
         upper_first=lambda text: text[:1].upper() + text[1:],
         request_rates=measure_request_rates,
+        workload_notes=lambda result: list(iter_workload_notes(result)),
         one_run=get_timeline,
         timeline=lay_out_timeline,
         error_label=get_error_label,

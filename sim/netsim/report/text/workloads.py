@@ -105,9 +105,14 @@ def _iter_workload_tables(result: ResultData, *, verbose: bool) -> Iterator[Sect
         rows.append((name, *rates[: len(rate_titles)], error_rate, *latencies))
     header = ("Workload", *rate_titles, "Error rate", "p50", "p99")
     yield from list_table(header, rows, range(1, len(header)))
-    if is_withheld and rows:
-        yield "These runs leave out a setting that is not modeled, so more requests can fail."
     yield from list_table(("Transfer", "Speed", "Duration"), transfers, (1, 2))
+    yield from iter_workload_notes(result)
+
+
+def iter_workload_notes(result: ResultData) -> Iterator[str]:
+    """Yield the errors of each workload, and why a figure is missing or differs from another."""
+    if has_unknown_error_rate(result):
+        yield "These runs leave out a setting that is not modeled, so more requests can fail."
     for name, workload in result.workload_metrics.items():
         if workload.errors:
             errors = Counter(workload.errors).most_common(3)
