@@ -38,7 +38,7 @@ def test_sweep_mapping_is_the_same_as_its_file(swarm):
 
 def test_sweep_mapping_is_validated(swarm):
     with pytest.raises(netsim.ScenarioError) as caught:
-        netsim.sweep({"scenario": swarm, "vary": {"load": ["1x"]}, "desing": "grid"})
+        netsim.sweep({"scenario": swarm, "vary": {"load": ["1x"]}, "layout": "grid"})
 
     assert [each.code for each in caught.value.problems] == ["UNKNOWN_KEY"]
 

@@ -15,7 +15,7 @@ import pytest
 import netsim
 from netsim.importers.stack.call_graph import infer_calls
 from netsim.importers.stack.health_probes import find_health_probe
-from netsim.scenario.assumptions import GuessKind
+from netsim.scenario.assumptions import CALL_GUESS_KINDS, GuessKind
 from netsim.scenario.guesses import list_choices
 from netsim.scenario.overrides import Overrides
 from tests.importers.repository.helpers import read_repository
@@ -63,7 +63,7 @@ def test_each_value_of_each_guess_can_be_confirmed(tmp_path: Path) -> None:
     )
     guesses = netsim.load(stack).guesses
 
-    assert {x.kind for x in guesses} == set(get_args(GuessKind))
+    assert {x.kind for x in guesses} == set(get_args(GuessKind)) - {*CALL_GUESS_KINDS}
     for guess in guesses:
         for value in guess.values:
             left = netsim.load(stack, guess.to_overrides(value)).guesses

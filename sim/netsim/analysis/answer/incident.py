@@ -63,7 +63,7 @@ def replay_incident(model: Model, texts: Sequence[str]) -> Scenario:
     """
     original = model.scenario
     scenario = replace_events(original, texts, NetworkDriverValidator)
-    events = (*scenario.faults, *scenario.operations)
+    events: list[FaultSpec | OperationSpec] = [*scenario.faults, *scenario.operations]
     if not _is_duration_given(original):
         end_s = max(x.at / PS_PER_S + _estimate_length_s(model, x) for x in events)
         return with_duration(scenario, math.ceil(max(0, end_s) + AFTERMATH_S) * PS_PER_S)

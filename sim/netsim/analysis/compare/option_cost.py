@@ -14,6 +14,7 @@ from netsim.core.stats.intervals import Estimate
 from netsim.network.model.entities import Model
 from netsim.results.cost import estimate_price
 from netsim.results.metrics.run_metrics import RunMetrics
+from netsim.results.records.resource_table import ResourceTable
 from netsim.results.schema.workloads import ValueRange
 
 
@@ -21,7 +22,7 @@ def measure_cpus(metrics: RunMetrics, weights: Mapping[str, float] | None = None
     """Return the busy CPUs of each run. `weights` has a factor for each node."""
     samples = []
     for record in metrics.records:
-        busy_ps = record.resources.sum_cpu_busy_ps()
+        busy_ps = ResourceTable.from_records(record.resources).sum_cpu_busy_ps()
         total_ps = sum(
             busy_ps.get(node.machine, 0) * (weights[name] if weights else 1)
             for name, node in metrics.model.nodes.items()

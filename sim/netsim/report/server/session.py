@@ -153,7 +153,7 @@ class WhatIfSession:
             scenario = load(self._files)
             folder = os.path.dirname(self._files[0])
             named = (os.path.join(folder, name) for name in (*scenario.stack, *scenario.env_file))
-            self._watched_files = [*self._files, *named]
+            self._watched_files = [*self._files, *scenario.base_files, *named]
             self._revision = self.read_file_change_token()
             self._original = scenario
         return self._original
