@@ -140,10 +140,9 @@ def test_error_duration_says_when_it_leaves_failures_out():
     (event,) = result.failovers
     sporadic = event.model_copy(update={"outage_s": SampledEstimate.from_samples([5.0])})
 
-    whole, partial = (describe_failure_period(result, x, "it")[0] for x in (event, sporadic))
+    whole, partial = (describe_failure_period(result, x, "it") for x in (event, sporadic))
 
-    assert partial.startswith(whole)
-    assert partial != whole
+    assert (len(whole), len(partial)) == (1, 2)
 
 
 @pytest.mark.full

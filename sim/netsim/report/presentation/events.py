@@ -185,7 +185,6 @@ def describe_events(result: ResultData) -> EventsView | None:
         if (effects := describe_job_and_session_effects(event))
     ]
     for event in events:
-        notes += describe_failure_period(result, event, refer_to_event(result, event))
         notes += _describe_joint_failures(result, event)
     notes += map(render, list_bugs_fixed_in_later_releases(result.setup.docker))
     runs = result.manifest.runs
@@ -242,17 +241,17 @@ def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
     # Without a recovery the cause says more, unless the managers are still writing.
     is_writing = event.longest_phase is not None and event.longest_phase.kind == "slow_writes"
     has_telling_phase = is_writing or event.outcome != "not_recovered"
+    name = refer_to_event(result, event)
+    sentences = describe_failure_period(result, event, name)
+    if event.cause:
+        causes = f"After {name}, {describe_causes(event)}."
+        sentences.insert(0, add_longest_phase(causes, event if has_telling_phase else None))
     return EventRow(
         format_event(event, in_sentence=False),
         text,
         _format_outage(event.outage_s.value, result.setup.duration_s - event.at_s),
         format_mean_count(event.failed_requests) if result.workload_metrics else MISSING_VALUE_TEXT,
-        add_longest_phase(
-            f"After {refer_to_event(result, event)}, {describe_causes(event)}.",
-            event if has_telling_phase else None,
-        )
-        if event.cause
-        else "",
+        " ".join(sentences),
         TEXT_AND_TONE_BY_RECOVERY_STATE[event.outcome][1],
         event,
         describe_job_and_session_effects(event),

@@ -6,7 +6,6 @@ from netsim.core.criteria import MAX_ERROR_RATE
 from netsim.core.formatting import format_percent, join_with_conjunction
 from netsim.report.messages import render
 from netsim.report.presentation.phrases import format_seconds
-from netsim.report.presentation.view import Essential
 from netsim.results.result import ResultData
 from netsim.results.schema.failovers import FailoverMetrics
 
@@ -37,7 +36,7 @@ def describe_failure_period(result: ResultData, event: FailoverMetrics, name: st
             f"duration leaves out the time in which under {format_percent(MAX_ERROR_RATE)} "
             "of the requests failed."
         )
-    return [Essential(" ".join(sentences))] if sentences else []
+    return sentences
 
 
 def describe_weaker_changes(result: ResultData) -> list[str]:
