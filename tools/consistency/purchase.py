@@ -124,7 +124,8 @@ def check_purchase(case: Case) -> Iterator[Observation]:
     planned = _join(step.set for step in plan.steps)
     misses = list_misses(planned)
     yield HOLDS.observe(not misses, f"{planned}: {misses}")
-    needless = [x.set for x in plan.steps if passes(_join(y.set for y in plan.steps if y is not x))]
+    steps = [each for each in plan.steps if each.set]  # A forced update changes no file.
+    needless = [x.set for x in steps if passes(_join(y.set for y in steps if y is not x))]
     yield NEEDED.observe(not needless, needless)
     generous = _list_generous_changes(keys, load)
     machines = _iter_cheaper_machines(keys, plan) if plan.monthly_cost else ()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from difflib import unified_diff
 from itertools import pairwise
@@ -33,10 +33,14 @@ _LEADING_CONTEXT_PATTERN = (
 
 @dataclass(frozen=True)
 class FilePatch:
-    """The old and the new text of some files, by their absolute path without symbolic links."""
+    """The old and the new text of some files, by their absolute path without symbolic links.
+
+    The `env_files` among them are not YAML, and any of their lines can hold a secret.
+    """
 
     old: Mapping[str, str]
     new: Mapping[str, str]
+    env_files: Collection[str] = ()
 
     @property
     def files(self) -> list[str]:
@@ -74,7 +78,9 @@ class FilePatch:
         return comment + self._format_anchor(path) + binary
 
     def _may_leak(self, path: str, line: str) -> bool:
-        return _is_private(line) if line.startswith(" ") else self._mask(path, line) != line
+        if line.startswith(" "):
+            return path in self.env_files or _is_private(line)
+        return self._mask(path, line) != line
 
     def _mask(self, path: str, line: str) -> str:
         """Hide the likely secrets in a changed line, and the variables that stay as they are."""
@@ -103,7 +109,7 @@ class FilePatch:
             for number, (line, following) in enumerate(pairwise(lines), 1)
             if not (_is_private(line) or _is_private(following))
         ]
-        if not pairs:
+        if not pairs or path in self.env_files:
             return ""
         *_, number, line, following = min(pairs)
         name = make_relative_path(path, self.folder)
@@ -121,7 +127,8 @@ class FilePatch:
     def _format_file_excerpt(self, path: str) -> str:
         lines = []
         for line in self._iter_lines(path, context=0):
-            if hunk := re.match(r"@@ \S+ \+(\d+)", line):
+            hunk = re.match(r"@@ \S+ \+(\d+)", line)
+            if hunk and path not in self.env_files:
                 line = f"{line.rstrip()} {_find_parent_key(self.new[path], int(hunk[1]))}"
             elif not line.startswith(("--- a/", "+++ b/")):
                 line = self._mask(path, line)

@@ -63,8 +63,9 @@ class Patcher:
         #: The scenario file. None if the scenario was generated for a stack file.
         self._scenario_file = None if own in stack_files else own
         read = scenario.file_scope.read
-        self._stack_files = stack_files
-        files = (own, *map(os.path.realpath, scenario.base_files), *stack_files)
+        self._env_files = list(map(os.path.realpath, self._stack.env_files if self._stack else ()))
+        self._stack_files = [*stack_files, *self._env_files]
+        files = (own, *map(os.path.realpath, scenario.base_files), *self._stack_files)
         self.texts = {path: decode_exactly(read(path)) for path in files}
         self._edited: dict[str, EditedFiles] = {repr([]): EditedFiles(self.texts, scenario)}
         self._scenarios: dict[str, Scenario] = {}
@@ -96,7 +97,7 @@ class Patcher:
 
     def build_patch(self, changes: Sequence[ScenarioChange]) -> FilePatch:
         """Return the edits of the files for those of the changes that are not manual."""
-        return FilePatch(self.texts, self.edit(changes).texts)
+        return FilePatch(self.texts, self.edit(changes).texts, self._env_files)
 
     def edits_stack(self, changes: Sequence[ScenarioChange]) -> bool:
         """Return whether the changes alter a stack file."""
@@ -107,6 +108,8 @@ class Patcher:
         """Return the old and the new `version` of the stack files in which the edits raise it."""
         pairs = []
         for path, text in self.edit(changes).texts.items():
+            if path in self._env_files:
+                continue
             old, new = (parse_spans(each).find(("version",)) for each in (self.texts[path], text))
             if old and new and old.target.value != new.target.value:
                 pairs.append((str(old.target.value), str(new.target.value)))

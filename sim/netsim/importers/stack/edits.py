@@ -5,7 +5,8 @@ Each edit changes as little text as possible, so comments and formatting survive
 - Where: a stack can have several files, and later ones override earlier ones. A value goes into
   the file that already has the longest part of its path, and into the last such file.
 - Variables: a variable is never replaced. In `${NAME:-default}` only the default changes, and a
-  value that uses a variable in any other way cannot be set.
+  value that uses a variable in any other way cannot be set. A number of replicas changes in the
+  env file that has it, unless something else uses that variable.
 - Syntax: labels, variables and commands keep their form, whether mapping, list or string.
 
 The editor does not check that an edit has the intended effect. Load the files again to see that.
@@ -24,6 +25,7 @@ from typing import Any
 from netsim.core.yaml_edit import KeyPath, Span, YamlEditError, parse_spans, set_value
 from netsim.importers.stack.compose_schema import parse_compose_version
 from netsim.importers.stack.health_probes import find_health_probe
+from netsim.importers.stack.interpolation import iter_assignments
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.names import name_network
 from netsim.importers.stack.overlay_options import MTU_OPTION, to_mtu_option_bytes
@@ -56,6 +58,8 @@ VERSION_WITH_ALL_KEYS, VERSION_WITH_START_INTERVAL = "3.8", "3.12"
 _NETWORK_PATH_LENGTH = 2
 #: `${NAME:-default}` or `${NAME-default}`. The group is the text before the default.
 _DEFAULT_VALUE_PATTERN = re.compile(r"(\$\{\w+:?-)[^${}]*\}")
+#: A whole value that is one variable, with or without a default or an error.
+_VARIABLE_PATTERN = re.compile(r"\$\{(\w+)(?::?[-?][^${}]*)?\}|\$(\w+)")
 _PROVIDER_PREFIX_PATTERN = re.compile(r"traefik\.(docker|swarm)\.")
 #: `PUBLISHED:TARGET[/PROTOCOL]`, where each port is a number or a variable.
 _SHORT_PORT_PATTERN = re.compile(r"(\d+|\$\{[^{}]*\}):(\d+|\$\{[^{}]*\})(?:/(\w+))?")
@@ -206,9 +210,32 @@ class StackEditor:
     def _set(self, stack: Stack, path: KeyPath, text: str, depth: int | None = None) -> None:
         """Set a value in the file that `_find` chooses, and keep a variable that it uses."""
         file, old = self._find(stack, path, depth)
+        if old and path[-1] == "replicas" and self._set_variable(old.value, text):
+            return
         if old and "$" in old.source:
             text = _replace_value(old.source, old.value, text.strip('"'))
         self._write(file, path, text)
+
+    def _set_variable(self, reference: str, number: str) -> bool:
+        """Write the number that a variable gets from an env file. Return whether it has one."""
+        variable = _VARIABLE_PATTERN.fullmatch(reference)
+        name = variable and (variable[1] or variable[2])
+        if not name or name in os.environ:
+            return False
+        uses = (re.findall(rf"\$\{{?{name}\b", text) for text in self.texts.values())
+        if sum(map(len, uses)) > 1:
+            return False
+        for file in map(os.path.realpath, reversed(self.stack.env_files)):
+            lines = self.texts[file].splitlines(keepends=True)
+            text = self.texts[file].removeprefix("\ufeff")
+            if found := [line for line, key, _ in iter_assignments(text) if key == name]:
+                index = found[-1] - 1
+                lines[index] = re.sub(
+                    r"""(=\s*["']?)\d*""", rf"\g<1>{number}", lines[index], count=1
+                )
+                self.texts[file] = "".join(lines)
+                return True
+        return False
 
     def _remove(self, stack: Stack, path: KeyPath, kept_length: int) -> None:
         """Delete a key from all files, with the mappings below `kept_length` that it empties."""

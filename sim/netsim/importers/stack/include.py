@@ -238,7 +238,9 @@ def _read_stacks(
         variables |= parse_env_file(read_text(path, scope))
     variables |= os.environ
     stacks = {name: parse_stack(each, variables) for name, each in texts.items()}
-    return stacks[""] if "" in stacks else combine_stacks(stacks)
+    stack = stacks[""] if "" in stacks else combine_stacks(stacks)
+    stack.env_files = env_files
+    return stack
 
 
 def read_stack_with_env_files(files: list[str], env_files: list[str]) -> Stack:

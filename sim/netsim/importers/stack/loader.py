@@ -57,6 +57,7 @@ class Stack:
         origins: The one of those stacks that each service comes from.
         repository: The files around the stack file. Each of `parts` has its own.
         variables: The values that the files got from the environment, and those that they lack.
+        env_files: The files that gave variables, of which later ones override earlier ones.
     """
 
     files: tuple[str, ...]
@@ -76,6 +77,7 @@ class Stack:
     )
     repository: Repository = field(default_factory=Repository)
     variables: VariableInterpolator = field(default_factory=VariableInterpolator)
+    env_files: list[str] = field(default_factory=list)
 
     @property
     def folder(self) -> str:
