@@ -1,21 +1,17 @@
-"""`netsim.Result` and `netsim.load_result`."""
+"""`netsim.Result`."""
 
 from __future__ import annotations
 
 import os
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 
 from netsim.api.tables import build_table
 from netsim.report.save import result_to_dict, result_to_json, save_result
-from netsim.results import io
 from netsim.results.result import ResultData
 
 if TYPE_CHECKING:
     import pandas as pd
     import plotly.graph_objects as go
-
-    from netsim.api.sweep import Sweep
 
 
 class Result(ResultData):
@@ -107,35 +103,3 @@ class Result(ResultData):
         from netsim.report.html.notebook import render_notebook
 
         return render_notebook(self)
-
-
-def load_result(path: str | os.PathLike[str]) -> Result | Sweep:
-    """Load what `netsim run --out`, `netsim sweep --out` or their `save` methods wrote.
-
-    Args:
-        path: The output directory, or its `result.json` or `sweep.json`. The CSV tables next to a
-            `result.json` are read if they exist. Without them, the result has no time series and
-            at most 200 resources.
-
-    Returns:
-        The `Result` of a run, or the `Sweep`.
-
-    Raises:
-        ResultError: A file cannot be read, is damaged or has a different schema version.
-
-    Example:
-        >>> import netsim, tempfile
-        >>> result = netsim.run("scenarios/quickstart.yaml", runs=2, effort="verdict")
-        >>> with tempfile.TemporaryDirectory() as directory:
-        ...     paths = result.save(directory)
-        ...     netsim.load_result(directory).to_dict() == result.to_dict()
-        True
-    """
-    from netsim.api.sweep import SWEEP_FILE, load_sweep
-
-    file = Path(path)
-    if (file / SWEEP_FILE).is_file() and not (file / io.RESULT_FILE).exists():
-        file /= SWEEP_FILE
-    if file.name == SWEEP_FILE:
-        return load_sweep(file)
-    return Result.wrap(io.load_result(path))

@@ -25,8 +25,6 @@ from netsim.report.text.sweep_answer import describe_answer
 from netsim.results.io import (
     REPORT_FILE,
     format_csv,
-    read_document,
-    validate_document,
 )
 from netsim.scenario.overrides import Overrides
 
@@ -114,20 +112,6 @@ class Sweep(SweepData, JsonDocument):
 
     def _repr_html_(self) -> str:
         return self.frame.to_html(index=False, max_rows=60, max_cols=20)
-
-
-def load_sweep(file: Path) -> Sweep:
-    """Load a `sweep.json`.
-
-    Raises:
-        ResultError: The file cannot be read or is damaged.
-    """
-    document = read_document(file)
-    if isinstance(document, dict):
-        document["schema_version"] = document.pop("schema", None)
-        if isinstance(document.get("answer"), dict):
-            document["answer"].pop("text", None)
-    return validate_document(Sweep, document, file)
 
 
 def sweep(
