@@ -129,7 +129,9 @@ def render_in_world(file: Path, world: tuple[int, str, float], patch: pytest.Mon
         guesses.setattr(nodes, "DEFAULT_CLUSTER_SIZE", (count, 4))
         guesses.setattr(estimates, "DEFAULT_RPS", rps)
         guesses.setattr(estimates, "_find_typical_cpu_and_memory", find_other_cost)
-        return render_run(netsim.run(file, effort="quick"))
+        screen = render_run(netsim.run(file, effort="quick"))
+    # The next command offers the assumed nodes, because the stack is known to fit on them.
+    return re.sub(r"--nodes \S+", "--nodes", screen)
 
 
 @pytest.mark.slow

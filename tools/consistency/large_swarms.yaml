@@ -75,18 +75,20 @@ settings:
 # The sections in which a new key is a new feature, and the keys that no swarm has, with the reason.
 left_out:
   Scenario:
-    description stack env_file assumed extension: They describe the input, and no run reads them.
+    description extends stack env_file assumed extension: They describe the input, and no run reads them.
     seed duration warmup runs precision max_runs max_time: The checks are about the default options.
     start just_updated draw: They select one state of a swarm.
     cluster_store: It replaces swarm mode.
   NodeGroup:
     machine cpu_baseline hostnames: They set or name what other keys have.
     behind_nat: It breaks the overlay networks.
+    firewall: It describes one provider, and the catalog sets it.
   FabricSpec:
     vlans reflective_relay: Only macvlan networks use them.
     leaf_spine rate: They exclude the zones of `wan`. The benchmarks have racks.
   OutsideSpec: {}
   NetworkSpec:
+    extra_subnets ip_ranges ipv6_subnet: They only decide whether the addresses suffice.
     internal ingress ipv6 parent mode icc options: The one network must be a plain overlay.
   ServiceSpec:
     software_options unmodeled_options proxy_options extension: They only select other keys.

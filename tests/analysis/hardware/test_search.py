@@ -57,6 +57,9 @@ class QueueingGoal:
             for (count, cores), time_s in zip(groups, cpu_s, strict=True)
         )
 
+    def is_cheap(self, found):
+        return True
+
     def check(self, swarm, confidence):
         self.checks.append(confidence)
         if blocked := check_deployment(swarm):

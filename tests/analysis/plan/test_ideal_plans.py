@@ -131,7 +131,7 @@ def test_cheapest_is_impossible_below_the_service_time(ideal_shop: Path) -> None
     plan = plan_for_one_type(ideal_shop, thresholds=["p99 < 5ms"], margin=0)
 
     assert (plan.status, plan.machine) == ("impossible", None)
-    assert plan.limited_by.count <= 8
+    assert plan.limited_by.runs > 0
     assert "analysis.one_group" in list_notes(plan)
 
 

@@ -80,6 +80,10 @@ class Goal:
         found = self._iter_steering(swarm) if is_steering else self._iter_plain(swarm, confidence)
         return Attainment(take_until_failure(found), confidence)
 
+    def is_cheap(self, found: Attainment) -> bool:
+        """Return whether a check took only a few seconds."""
+        return all(self.runner.is_cheap_to_repeat(each) for each in found.evidence if each.runs)
+
     def check_event(self, swarm: Experiment, failed: Experiment) -> Sequence[Evidence]:
         """Repeat the loss of hardware that an experiment has failed, in a changed swarm."""
         if blocked := check_deployment(swarm):

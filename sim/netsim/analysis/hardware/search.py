@@ -109,6 +109,7 @@ class HardwareSearch:
         settings: Those that the search has found so far.
         min_replicas: The replicas that it has found to be needed.
         bottlenecks: The groups that runs have found full, with their nodes and utilization.
+        refusals: Why a size has failed, by its cost.
         reasons: For the first value of `--set` of a setting: what fails without it.
         events: For the same: the event that needs it.
         best: The most promising candidate so far.
@@ -126,6 +127,7 @@ class HardwareSearch:
     settings: Changes = ()
     min_replicas: dict[str, int] = field(default_factory=dict)
     bottlenecks: list[tuple[str, Equipment, float]] = field(default_factory=list)
+    refusals: dict[float, Evidence] = field(default_factory=dict)
     reasons: dict[str, Evidence] = field(default_factory=dict)
     events: dict[str, FailureCase] = field(default_factory=dict)
     best: Candidate | None = None
@@ -210,6 +212,8 @@ class HardwareSearch:
         else:
             found = self.goal.check(swarm, confidence)
         self._known[key] = found
+        if not found.is_met and found.worst.runs:
+            self.refusals[candidate.size.cost_per_h] = found.worst
         self.on_check(candidate, found)
         return found
 
@@ -398,11 +402,12 @@ class HardwareSearch:
     def _find_needless(self, candidate: Candidate) -> Changes:
         """Return the kinds of change without which a plain run still passes."""
         needless: Changes = ()
+        is_cheap = self.goal.is_cheap(self._check(candidate, Confidence.DECIDE))
         for_load = tuple(x for x in self.settings if identify_change(x) not in self.events)
         for group in filter(None, (*group_alike(for_load), candidate.replicas)):
             leaner = self._build(candidate.size, (*needless, *group))
             found = self._check(leaner, Confidence.STEER)
-            if found.is_met:
+            if found.is_met and is_cheap:  # Otherwise, the verification is their only plain run.
                 found = self._check(leaner, Confidence.DECIDE)
             if found.is_met:
                 needless += group

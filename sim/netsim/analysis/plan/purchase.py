@@ -107,9 +107,6 @@ class Purchaser:
         assert self.purchase is not None
         self.purchase = self.purchase.model_copy(update=fields)
 
-    def _announce(self, code: str, **params: Any) -> None:
-        self.planner.announce(message(code, **params))
-
     def _prepare_search(self, load: float, *, has_goals: bool, **known: Any) -> HardwareSearch:
         texts = self.today.system.thresholds
         kept = tuple(each for each in texts if has_goals or not is_about_failures(each))
@@ -216,7 +213,7 @@ class Purchaser:
         self._set_steps(())
         self._update(stage=None)
         today = self._max_load
-        self._announce("purchase.highest")
+        self.planner.announce(message("purchase.highest"))
         changes = search.best.list_changes(self.today.system)
         best = self._find_max_load(changes, today.sustained or 1.0) or today
         if best.sustained >= self.load or not worst.runs:  # The scenario's own events fail.
@@ -237,7 +234,7 @@ class Purchaser:
     def _max_load(self) -> MaxLoad:
         """Today's max load, which is that of `netsim run`."""
         assert self.purchase is not None
-        self._announce("purchase.today")
+        self.planner.announce(message("purchase.today"))
         found = self.planner.search_as_run(self.today)
         if found is None:
             raise EngineError("the scenario cannot be deployed; netsim check shows why")
@@ -267,7 +264,7 @@ class Purchaser:
         rates += rates[-1:]  # The figures assume that the tasks have spread.
         described = zip(self.purchase.steps, rates, strict=False)
         self._update(steps=tuple(x.model_copy(update={"max_rps": rps}) for x, rps in described))
-        self._announce("purchase.failures")
+        self.planner.announce(message("purchase.failures"))
         self._update(worst_before=self._find_worst_failure(self.today))
         if self.purchase.verified_rps:
             load = float(f"{self.purchase.verified_rps / self.purchase.current_rps:.9g}")
@@ -280,7 +277,7 @@ class Purchaser:
         total = len(self._steps)
         max_loads = []
         for number in range(1, total + 1):
-            self._announce("purchase.step", number=number, total=total)
+            self.planner.announce(message("purchase.step", number=number, total=total))
             if number == total and self.purchase.verified_rps:
                 load = self.purchase.verified_rps / self.purchase.current_rps
             found = self._find_max_load(_join(self._steps[:number]), load, is_rough=number < total)

@@ -11,8 +11,9 @@ from collections.abc import Iterator, Sequence
 from functools import reduce
 from typing import NamedTuple
 
+from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.goals.spares import explain_outcome
-from netsim.analysis.hardware.search import Candidate, HardwareSearch
+from netsim.analysis.hardware.search import MIN_BOTTLENECK_UTILIZATION, Candidate, HardwareSearch
 from netsim.analysis.hardware.settings import group_alike, identify_change
 from netsim.analysis.plan.order import list_order_lines, measure_added_cost
 from netsim.analysis.plan.result import PurchaseStep
@@ -70,6 +71,9 @@ def divide_into_steps(search: HardwareSearch, candidate: Candidate) -> list[Step
         reason = message(
             "purchase.too_busy", group=name, utilization=busy[name], is_down=has_losses
         )
+        cheaper = [cost for cost in search.refusals if cost < candidate.size.cost_per_h]
+        if busy[name] < MIN_BOTTLENECK_UTILIZATION and cheaper:
+            reason = _explain_failure(search.refusals[max(cheaper)])
         steps.append(Step((*purchases[name], *replicas.get(name, ())), reason))
     return steps
 
@@ -83,10 +87,13 @@ def _explain_settings(search: HardwareSearch, changes: Changes) -> Step:
     if failed is None:
         return step if step.event else step._replace(reason=message("purchase.tasks_too_busy"))
     case = failed.experiment.case
+    return Step(changes, _explain_failure(failed), case.description if case else None)
+
+
+def _explain_failure(failed: Evidence) -> Message:
     check = failed.worst_check
     cause = explain_outcome(failed)
-    reason = message("purchase.fails_without", cause=cause, threshold=check.text if check else None)
-    return Step(changes, reason, case.description if case else None)
+    return message("purchase.fails_without", cause=cause, threshold=check.text if check else None)
 
 
 def describe_steps(

@@ -355,7 +355,12 @@ def change_cores(
 ) -> ScenarioChange:
     """Return the change that gives each node of a group `new` CPUs."""
     step = message("change.cores", group=group, old=scenario.nodes[group].cores, new=new)
-    return ScenarioChange.from_keys_and_value([("nodes", group, "cores")], new, step, note=note)
+    change = ScenarioChange.from_keys_and_value([("nodes", group, "cores")], new, step, note=note)
+    price = "nodes", group, "price"
+    if not scenario.get_input_at(price):
+        return change
+    # A file must not keep the price of the smaller nodes.
+    return change._replace(cli_overrides={**change.cli_overrides, format_key_path(price): "null"})
 
 
 def count_additions(change: ScenarioChange) -> int:
