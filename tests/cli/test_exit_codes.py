@@ -35,14 +35,14 @@ def test_only_a_bug_is_an_internal_error() -> None:
         ("new_failures", "", 0),
         ("undecided", "--fail-on regression", 98),
         ("undecided", "", 0),
-        ("results", "", 1),
+        ("missing_parts", "", 1),
     ],
 )
 def test_comparison_is_a_gate_only_on_request(field: str, option: str, exit_code: int) -> None:
     result = make_result()
     value = (message("analysis.side_interrupted"),)
-    if field == "results":
-        value = (result, make_result({"missing_parts": [BUG]}))
+    if field == "missing_parts":
+        value = make_result({"missing_parts": [BUG]}).summary.missing_parts
     comparison = Comparison.wrap(compare_results(result, result).model_copy(update={field: value}))
 
     with patch("netsim.analysis.compare.run.compare", return_value=comparison):

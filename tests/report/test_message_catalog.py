@@ -64,6 +64,9 @@ def test_every_template_is_used(calls, variables) -> None:
     used |= {code for code, kind in load_change_catalog().items() if kind.scope}
     used |= {kind.reason for kind in load_cause_kinds().values()}
 
+    # Stored plans have these, and must still be shown.
+    used |= {"analysis.not_monotone", "analysis.two_managers", "analysis.undecided_machines"}
+
     assert sorted(set(variables) - used) == []
 
 

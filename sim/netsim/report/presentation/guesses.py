@@ -73,7 +73,7 @@ def describe_fact(fact: GuessedFact) -> str:
     options = format_confirmation(fact, value).replace("--set ", "--set=")  # No line break there.
     if fact.kind in ("stop", "startup"):
         others = [
-            x if x == "never" else format_duration(parse_duration(x) / PS_PER_S) for x in others
+            format_duration(parse_duration(x) / PS_PER_S) if x[0].isdigit() else x for x in others
         ]
     alternatives = " or ".join(others)
     return f"Guessed that {state_fact(fact, value)}: `{options}` (the alternative: {alternatives})."

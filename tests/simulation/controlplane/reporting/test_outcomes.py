@@ -174,7 +174,8 @@ faults: [{at: 5s, registry_down: true}]
             "no_image",
             "api",
             {"cause.no_image": {"image": "api:2"}},
-            ("registry_down: true", "registry_down: true, for: 10s"),
+            # Any rejected task pauses the update, so the registry must be back before it.
+            ("registry_down: true", "registry_down: true, for: 500ms"),
         ),
     ],
 )
