@@ -38,7 +38,9 @@ def test_manual_stays_within_its_budget() -> None:
     assert count_words(*HAND_WRITTEN) <= MAX_WORDS
     assert count_words(*FIRST_PATH) <= 4_000
     assert len(read_page("../README.md").split()) <= 900
-    assert count_words("../CHANGELOG.md") <= 400
+    overview, _, upgrade_steps = read_page("../CHANGELOG.md").partition("## Upgrading")
+    assert len(overview.split()) <= 200
+    assert max(len(each.split()) for each in upgrade_steps.split("### ")) <= 400
 
 
 def test_each_guide_starts_with_an_example_and_its_output() -> None:

@@ -108,6 +108,7 @@ class FlowTable:
         self.on_move: Callable[[], None] = lambda: None
         self._grow_callback = PythonCallback(self._grow_in_place)
         self._chunks: list[int] = []
+        self._rotated_orders: dict[tuple[int, int, int], int] = {}
         self._sets: dict[tuple[int, ...], int] = {}
         self.record_count = 0
         cache_size = 2 * layout.PORT_BLOCK_CACHE_SIZE
@@ -171,7 +172,7 @@ class FlowTable:
         return (1 + SPARE_SPACE_FACTOR) * (self._used + added_cells) > len(self.memory)
 
     def _move(self, added_cells: int = 0) -> None:
-        size = 2 * (1 + SPARE_SPACE_FACTOR) * (self._used + added_cells)
+        size = 3 * (1 + SPARE_SPACE_FACTOR) * (self._used + added_cells) // 2
         grown = allocate_aligned_zeros(max(size, MIN_MOVED_TABLE_MEMORY_INTEGERS))
         grown[: self._used] = self.memory[: self._used]  # The rest stays unmapped.
         self.memory = grown
@@ -408,6 +409,25 @@ class FlowTable:
     def skip_destinations(self, balancer_id: int, count: int) -> None:
         """Move a balancer's round robin on, as `count` connections would have done."""
         self._call(advance_scheduler, balancer_id, count)
+
+    def rotate_destinations(self, balancer_id: int, count: int) -> None:
+        """Like `skip_destinations`, but an unused balancer needs no records for that.
+
+        Its list starts that much later instead. A backend that is added would be misplaced.
+        """
+        balancer = layout.balancer_at(self.memory, balancer_id)
+        service_id = balancer.virtual_service_id
+        service = virtual_service_at(self.memory, service_id)
+        size, old = service.initial_count, service.initial_order_offset
+        is_lazy = balancer.backend_id_list_offset == NULL_ROW_INDEX
+        if not is_lazy or service.next_unallocated_position or service.num_dests != size:
+            self.skip_destinations(balancer_id, count)
+            return
+        key = old, size, count
+        if key not in self._rotated_orders:
+            order = self.memory[old : old + size] if old else np.arange(size)
+            self._rotated_orders[key] = self._store_order(np.roll(order, -count))
+        virtual_service_at(self.memory, service_id).initial_order_offset = self._rotated_orders[key]
 
     def read_newest_balancer(self, balancer_id: int) -> Int64Array:
         """Return the records that `add_balancer` has just created, for `copy_balancer`."""

@@ -61,13 +61,15 @@ MAX_COMPACT_TABLE_GAP_INTS = 1 << 12
 #: The size of that end, at least, and as a multiple of the tables. It needs no memory until used.
 SPARE_INTS_AFTER_COMPACT_TABLES = 1 << 23
 SPARE_SPACE_FACTOR = 3
+#: It is at most this large, or as large as the tables, because `ulimit -v` counts it.
+MAX_SPARE_INTS = 1 << 27
 #: A growing table that moves gets this multiple of the spare rows that it needs.
 SPARE_ROWS_FACTOR = 3
 #: Up to this size, a run takes so little memory that saving some is not worth any time.
 MAX_TASKS_OF_SMALL_SWARM = 100
 #: In a larger swarm, the steady start would move these tables several times, so they get room.
 TABLES_WITH_CONNECTIONS = ("connections", "pool_slots", "idle_entries", "ties", "threads")
-CONNECTIONS_RESERVED_PER_TASK = 32
+CONNECTIONS_RESERVED_PER_TASK, MAX_TASKS_WITH_RESERVED_CONNECTIONS = 32, 3000
 #: These grow with each new task, and start with room to replace those of a zone.
 TABLES_WITH_TASKS = (
     "servers",
@@ -147,7 +149,8 @@ class TableLayout:
         self._is_large = len(topology.servers) > MAX_TASKS_OF_SMALL_SWARM
         self._expected_connections = 0
         if self._is_large:
-            self._expected_connections = CONNECTIONS_RESERVED_PER_TASK * len(topology.servers)
+            tasks = min(len(topology.servers), MAX_TASKS_WITH_RESERVED_CONNECTIONS)
+            self._expected_connections = CONNECTIONS_RESERVED_PER_TASK * tasks
         #: The tables that both the builder and compiled code append to during the run.
         self.route_tables: dict[str, RowBuffer[Any]] = {
             "routes": builder.route_tables.routes,
@@ -431,6 +434,7 @@ class TableLayout:
             names, self._first_unused_cell = INTS_PER_ROW_BY_TABLE, header
             size = header + padding + sum(map(capacity, names))
             spare = max(SPARE_INTS_AFTER_COMPACT_TABLES, SPARE_SPACE_FACTOR * size)
+            spare = min(spare, max(size, MAX_SPARE_INTS))
             self.cells = allocate_aligned_zeros(size if used_cells else size + spare)
             self.cells[:header] = old[:header]
         self.release_temporary_memory()
@@ -497,14 +501,14 @@ class TableLayout:
             rows.skip_to(len(rows))  # These are large, and the builder does not read them again.
 
     def _grow_histograms(self) -> None:
-        """Enlarge the array of waiting-time histograms to twice the current number of resources.
+        """Enlarge the array of waiting-time histograms beyond the current number of resources.
 
         Each resource, such as a core or a link, has one histogram. Existing counts are kept.
         """
         old = self.histograms.reshape(-1, BUCKET_COUNT)
-        self.histograms = allocate_sparse_zeros(
-            (2 * len(self.builder.resources) * BUCKET_COUNT,), np.int32
-        )
+        count = len(self.builder.resources)
+        count += count // TASK_TABLE_GAP_DIVISOR if self._is_large else count
+        self.histograms = allocate_sparse_zeros((count * BUCKET_COUNT,), np.int32)
         for row, counts in enumerate(old):
             buckets = np.flatnonzero(counts)
             self.histograms[row * BUCKET_COUNT + buckets] = counts[buckets]
