@@ -93,7 +93,7 @@ def test_overload_gets_the_cores_that_bring_it_below_70_percent(ideal_shop: Path
     assert summary.capacity.utilization == pytest.approx(1.25)
     assert (summary.capacity.cause.code, summary.capacity.cause.where) == ("cpu", "app")
     assert (summary.problems[0].source, summary.problems[0].cures) == ("thresholds", (0,))
-    assert fix.set == {"nodes.app.cores": "4"}
+    assert fix.set == {"nodes.app.cores": "4", "nodes.app.price": "null"}
     assert (fix.before.error_rate, fix.after.error_rate) == pytest.approx((0.2, 0))
     assert [each.status for each in fix.before.thresholds + fix.after.thresholds] == [
         "fail",

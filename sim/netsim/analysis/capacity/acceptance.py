@@ -1,4 +1,4 @@
-"""Tests the low end of a max load by the rule of the verdict, and lowers it until that passes.
+"""Tests a max load by the rule of the verdict: the low end must pass, and the value must not fail.
 
 The runs have a seed that the search has not seen, and no more of them are added near a limit. A
 load that passes so soon has room, so that it passes with other seeds too.
@@ -22,12 +22,43 @@ from netsim.results.schema.summary import LowEndReason
 FRACTIONS = (1.0, 0.93, 0.84, 0.7, 0.5, 0.25, 0.1)
 #: A verdict near a limit needs long runs. If these are costly, the interval spans this factor.
 COSTLY_SPAN = 1.3
+#: After this many failures, the value is the low end.
+MAX_VALUE_TESTS = 2
 
 
 def accept(
     runner: Runner, base: Experiment, found: MaxLoad, verdict: Sequence[Evidence]
 ) -> MaxLoad:
-    """Return a max load whose low end passes. `verdict` is the evidence on the current load."""
+    """Return a max load with which plain runs agree. `verdict` is that on the current load."""
+    accepted = _accept_low_end(runner, base, found, verdict)
+    is_tested = accepted.factor.value != found.factor.value
+    return accepted if is_tested or found.exhausted else _accept_value(runner, base, accepted)
+
+
+def _accept_value(runner: Runner, base: Experiment, found: MaxLoad) -> MaxLoad:
+    """Move the value toward the low end until it does not fail."""
+    value, low, high = found.factor.value, found.factor.low, found.factor.high
+    if not (value and low and high):
+        return found
+    if found.is_costly:
+        # A verdict at a limit takes too long. Only a latency says where a gap has the limit.
+        failure = found.lowest_failure
+        is_gradual = failure and all(each.kind == "latency" for each in failure.missed)
+        value = value if is_gradual else min(value, found.bracket.passing_bound or value)
+        return replace(found, factor=replace(found.factor, value=value))
+    for _ in range(MAX_VALUE_TESTS):
+        if _run_plain(runner, base, value).status != "fail":
+            break
+        value, high = math.sqrt(low * value), value
+    else:
+        value = low
+    return replace(found, factor=replace(found.factor, value=value, high=high))
+
+
+def _accept_low_end(
+    runner: Runner, base: Experiment, found: MaxLoad, verdict: Sequence[Evidence]
+) -> MaxLoad:
+    """Lower the low end until it passes, and the value too if a threshold is missed below it."""
     value, proposed = found.factor.value, found.factor.low
     if not (value and proposed):
         return found
