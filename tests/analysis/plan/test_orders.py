@@ -1,10 +1,13 @@
 """Plans for small swarms whose cheapest hardware is known from trying every size."""
 
+import subprocess
 from pathlib import Path
 
 import pytest
 
 import netsim
+from netsim.analysis.recommend.change import change_replicas
+from netsim.analysis.recommend.patch import Patcher
 
 pytestmark = pytest.mark.full
 
@@ -81,3 +84,29 @@ def test_full_subnet_is_a_free_step_before_the_nodes(tmp_path: Path) -> None:
         ("purchase.force", 0),
     ]
     assert all(step.reason for step in steps)
+
+
+@pytest.mark.parametrize("other_use", ["", "${WEB_REPLICAS}"])
+def test_patch_changes_a_count_in_the_env_file_and_quotes_no_other_line(tmp_path, other_use):
+    (tmp_path / "prod.env").write_text(
+        "db_pass=hunter2\nexport WEB_REPLICAS='2' # web\nlast=tiger\n"
+    )
+    (tmp_path / "stack.yml").write_text(
+        "services:\n  web:\n    image: nginx\n    ports: ['80:80']\n"
+        f"    environment: {{N: 'x{other_use}'}}\n    deploy:\n      replicas: ${{WEB_REPLICAS}}\n"
+    )
+    (tmp_path / "swarm.yaml").write_text(
+        "netsim: 1\nstack: stack.yml\nenv_file: [prod.env]\nnodes: {node: {role: manager}}\n"
+    )
+    patcher = Patcher(netsim.load(tmp_path / "swarm.yaml"))
+    changes = [change_replicas("web", 2, 12)]
+
+    patch = patcher.build_patch(changes)
+
+    assert bool(patcher.edit(changes).manual) == bool(other_use)
+    if not other_use:
+        diff = patch.format_diff()
+        subprocess.run(["git", "apply"], input=diff, text=True, cwd=patch.folder, check=True)
+        assert netsim.load(tmp_path / "swarm.yaml").services["web"].replicas == 12
+        assert "hunter2" not in diff
+        assert "tiger" not in diff

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import math
 import shlex
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any
@@ -153,6 +153,7 @@ class Purchaser:
         )
         if stage == "verified":
             self.planner.status = "pass"
+            self.planner.notes += _list_close_sizes(search, search.best.size.cost_per_h)
         self._publish(search, search.best, stage)
 
     def _publish(self, search: HardwareSearch, candidate: Candidate, stage: PurchaseStage) -> None:
@@ -320,6 +321,9 @@ class Purchaser:
         matrix = FailureMatrix(
             runner, base, original, events=[parse_event_pattern(f"{kind}=*", model)]
         )
+        # The user knows of the accepted outages, and pays to survive the others.
+        is_accepted = self.planner.goal.list_accepted_on
+        matrix.series[:] = [x for x in matrix.series if not is_accepted(x.case)] or matrix.series
         if not matrix.series:
             return None
         # A collapse takes long to simulate, and the other zones or nodes would only repeat it.
@@ -327,6 +331,15 @@ class Purchaser:
         simulate_in_full(matrix, matrix.series)
         row = next((row for row, series in matrix.list_rows() if series.during), None)
         return row and row.model_copy(update={"series": None, "errors_by_cause": None})
+
+
+def _list_close_sizes(search: HardwareSearch, cost_per_h: float) -> Iterator[Message]:
+    """Yield a note on the next cheaper size, if it has met its limits but too narrowly to pass."""
+    cheaper = max((cost for cost in search.refusals if cost < cost_per_h), default=None)
+    close = None if cheaper is None else search.refusals[cheaper]
+    if close and close.status == "inconclusive" and close.margin > 0 and close.worst_check:
+        nodes = sum(group.count for group in close.scenario.nodes.values())
+        yield message("purchase.too_close", nodes=nodes, threshold=close.worst_check.text)
 
 
 def _collect_values(changes: Changes) -> Mapping[str, str]:

@@ -43,8 +43,8 @@ margin: >-
 try_fix: Run netsim fix with --n-plus to find a change that helps.
 accept_risk: To accept an outage of {{ service }} and plan the rest, add --accept {{ service }}.
 accepted: >-
-  Outages of {{ services | listed }} are accepted. A node stayed up in the simulated crashes if such a
-  service can run on no other.
+  Outages of {{ services | listed }} are accepted. No crash was simulated for a node that is the only
+  one for such a service.
 price_source: "Check the price before you order. Source: {{ source }}."
 lasting_damage: "With {{ nodes | listed }} down, the thresholds are met, but {{ cause }}."
 data_stays_behind: >-

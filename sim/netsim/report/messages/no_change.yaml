@@ -35,7 +35,7 @@ none_helped: >-
   {%- else %}netsim has no change that it could try for this.{% endif %}
 finding: '{{ fix }} That is the fix for "{{ finding | finding_title }}". No simulation has confirmed it.'
 exits: No setting of Docker keeps the process of {{ where }} from exiting. Fix its image or its configuration.
-undetected: Until the crash is detected, requests to that node fail. Only retries by the callers avoid that.
+undetected: Until the loss is detected, requests to that node fail. Only retries by the clients that send them avoid that.
 only_node: >-
   There is no other node that could take over.{% if stores %} Before you add one, pin {{ stores | listed(limit=3) }} to this node
   by its hostname: on another node, a data store starts empty.{% elif risk %} Before you add one, remove

@@ -16,4 +16,5 @@ tasks_too_busy: the tasks would be too busy
 too_busy: >-
   the busiest {{ group | node }} would {{ "need" if utilization > 1 else "use" }} {{ utilization | percent }} of its capacity
   {{- " after the failure" if is_down }}
+too_close: A cheaper swarm of {{ nodes }} nodes may be enough, but is too close to {{ threshold }} for a run to pass.
 fails_without: '{% if cause %}{{ cause.rstrip(".") }}{% else %}{{ threshold }} would not be met{% endif %}'
