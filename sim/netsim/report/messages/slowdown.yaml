@@ -47,7 +47,7 @@ busy_zone: >-
   {%- elif reason == "tasks" %}They run {{ tasks | number(2) }} tasks each, against {{ other_tasks | number(2) }}.
   {%- else %}They run no more tasks, but their tasks or their network traffic need more CPU time.{% endif %}
 busy_group: >-
-  The {{ group | node }}s average {{ share | percent(2) }} CPU, against {{ other_share | percent(2) }} for the other nodes with tasks.
+  The {{ group | node }}s average {{ share | percent(2) }} CPU, against {{ other_share | percent(2) }} for the other groups with tasks.
   {% if reason == "constraints" %}Placement constraints keep {{ services | listed(limit=3) }} on them.
   {%- elif reason == "cores" %}They have only {{ cores | plural("CPU") }} each, and Swarm spreads tasks by their number, not by the size of the nodes.
   {%- else %}Their tasks or their network traffic need more CPU time.{% endif %}
