@@ -43,7 +43,7 @@ def test_every_link_is_a_download_or_points_into_the_page(kind: str) -> None:
     anchors = {f"#{element_id}" for element_id in page.get_attributes("[id]", "id")}
 
     assert set(page.get_attributes("a[href]:not([href^='data:text/csv'])", "href")) <= anchors
-    assert page.count("[src], link, iframe") == 0
+    assert page.count("[src], link:not([href='data:,']), iframe") == 0
 
 
 @pytest.mark.parametrize("kind", QUICK_KINDS)

@@ -24,6 +24,8 @@ FRACTIONS = (1.0, 0.93, 0.84, 0.7, 0.5, 0.25, 0.1)
 COSTLY_SPAN = 1.3
 #: After this many failures, the value is the low end.
 MAX_VALUE_TESTS = 2
+#: A value that fails falls at least by this share.
+MIN_STEP = 0.01
 
 
 def accept(
@@ -47,9 +49,12 @@ def _accept_value(runner: Runner, base: Experiment, found: MaxLoad) -> MaxLoad:
         value = value if is_gradual else min(value, found.bracket.passing_bound or value)
         return replace(found, factor=replace(found.factor, value=value))
     for _ in range(MAX_VALUE_TESTS):
-        if _run_plain(runner, base, value).status != "fail":
+        plain = _run_plain(runner, base, value)
+        if plain.status != "fail":
             break
-        value, high = math.sqrt(low * value), value
+        # Near a limit, most figures grow at least as the load does, so a narrow miss is close.
+        nearby = value * (1 + min(2 * plain.margin, -MIN_STEP))
+        value, high = max(math.sqrt(low * value), nearby), value
     else:
         value = low
     return replace(found, factor=replace(found.factor, value=value, high=high))
