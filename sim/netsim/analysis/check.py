@@ -63,8 +63,9 @@ class CheckData(AnalysisModel):
     @property
     def valid(self) -> bool:
         """Whether the scenario loads, Docker accepts its stack files and its services can serve."""
-        is_rejected = any(each.stops_deployment for each in self.findings)
-        return not (self.problems or is_rejected or self.unable_to_serve)
+        return not (
+            self.problems or any(x.stops_deployment or x.stops_service for x in self.findings)
+        )
 
     @property
     def unable_to_serve(self) -> list[str]:

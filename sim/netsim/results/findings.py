@@ -31,7 +31,6 @@ from netsim.scenario.safety import (
 )
 from netsim.scenario.schema.external import GATEWAY_PRESETS
 from netsim.scenario.schema.root import Scenario
-from netsim.scenario.stack_checks import list_current_findings
 from netsim.scenario.unknowns import list_unknowns
 
 #: The sections of a scenario whose entries have names.
@@ -65,7 +64,7 @@ def collect_findings(
     """
     scenario = model.scenario
     unknowns = list_unknowns(scenario)
-    findings = [each for each in list_current_findings(scenario) if each.kind.applies(unknowns)]
+    findings = [each for each in scenario.list_current_findings() if each.kind.applies(unknowns)]
     if "nodes" not in unknowns:
         findings = [each for each in findings if not _is_ruled_out_by_nodes(model, each)]
     others = []

@@ -4,13 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from functools import cache
-from typing import TYPE_CHECKING, Literal, NamedTuple
+from typing import Literal, NamedTuple
 
 from netsim.core.data_files import load_data_table
 from netsim.scenario.engine_versions import get_release_sort_key
-
-if TYPE_CHECKING:
-    from netsim.scenario.schema.root import Scenario
 
 #: Stands for the first fixed release, while there is none.
 UNRELEASED = "next"
@@ -70,11 +67,11 @@ class EngineDefect(NamedTuple):
         """Whether it strikes only between an affected and an unaffected release."""
         return bool(self.drops) and not self.on_other_port
 
-    def drops_traffic_in(self, scenario: Scenario) -> bool:
-        """Return whether the nodes of a scenario lose the traffic that `drops` names."""
-        if not self.drops or (self.on_other_port and not scenario.swarm.has_other_data_path_port):
+    def drops_traffic_with(self, releases: Iterable[str], *, has_other_port: bool) -> bool:
+        """Return whether nodes with these releases lose the traffic that `drops` names."""
+        if not self.drops or (self.on_other_port and not has_other_port):
             return False
-        return self.affects_swarm_with_releases(map(scenario.release, scenario.nodes))
+        return self.affects_swarm_with_releases(releases)
 
 
 def find_safe_upgrade(current: str, minimum: str) -> str:

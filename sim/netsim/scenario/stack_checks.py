@@ -8,13 +8,18 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from typing import Any, Protocol
 
 from netsim.scenario.findings import Finding
-from netsim.scenario.ignore_rules import drop_ignored_findings
+from netsim.scenario.ignore_rules import IgnoreRule, drop_ignored_findings
 
-if TYPE_CHECKING:
-    from netsim.scenario.schema.root import Scenario
+
+class CheckedScenario(Protocol):
+    """What this module needs of a scenario, which itself holds its checks."""
+
+    @property
+    def ignore_rules(self) -> Sequence[IgnoreRule]:
+        """The findings that the user has silenced."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,18 +31,18 @@ class StackChecks:
         included: The result of `check` that the scenario's own findings contain.
     """
 
-    check: Callable[[Scenario], tuple[Finding, ...]] | None = field(default=None, compare=False)
+    check: Callable[[Any], tuple[Finding, ...]] | None = field(default=None, compare=False)
     included: tuple[Finding, ...] = field(default=(), compare=False)
 
     def __reduce__(self) -> tuple[type[StackChecks], tuple[()]]:
         """Leave the files and the environment behind. A worker only simulates its scenario."""
         return StackChecks, ()
 
-    def for_values_of(self, scenario: Scenario) -> StackChecks:
+    def for_values_of(self, scenario: CheckedScenario) -> StackChecks:
         """Return the checks for findings that `update` has given for a scenario."""
         return StackChecks(self.check, self.check(scenario)) if self.check else self
 
-    def update(self, scenario: Scenario, findings: Sequence[Finding]) -> Sequence[Finding]:
+    def update(self, scenario: CheckedScenario, findings: Sequence[Finding]) -> Sequence[Finding]:
         """Return the findings that contain `included`, as they are for this scenario."""
         current = self.for_values_of(scenario).included
         if current is self.included:
@@ -47,9 +52,3 @@ class StackChecks:
         kept = (each for each in current if each not in settled)
         others = (each for each in findings if each not in earlier)
         return [*drop_ignored_findings(kept, scenario.ignore_rules), *others]
-
-
-def list_current_findings(scenario: Scenario) -> list[Finding]:
-    """Return `scenario.findings` for its values, also those that were replaced after loading."""
-    findings = scenario._stack_checks.update(scenario, scenario._findings)
-    return [each for each in findings if each.kind.group != "not_modeled"]

@@ -27,6 +27,7 @@ from netsim.analysis.capacity.trial import Trial
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.stopping import PROBE
+from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate
 from netsim.scenario.peaks import list_peaks
 from tests.analysis.capacity.trials import (
@@ -130,8 +131,8 @@ def make_max_load(passed: Evidence, low: float = 2) -> MaxLoad:
     [
         (9, 0, 0.5, (2.2, 2, 2.4), None),
         (2.2, 0.12, 0.5, (2.2, 1.86, 2.6), "sampling"),
-        (2.15, 0, 0.5, (2.1, 2, 2.2), None),
-        (2.05, 0, 0.5, (2, 2, 2.1), None),
+        (2.15, 0, 0.5, (2.1, 2, 2.4), None),
+        (2.05, 0, 0.5, (2, 2, 2.4), None),
         (1.7, 0, 0.5, (1.7, 1.68, 2.4), "deployment"),
         (0.8, 0, -0.5, (0.8, 0.5, 2.4), "deployment"),
     ],
@@ -144,7 +145,12 @@ def test_max_load_falls_until_the_verdict_agrees(limit, noise, margin_now, expec
         margin = 1 - experiment.load_factor / limit
         check = make_check(margin, "errors")
         if abs(margin) < noise:
-            check = check.model_copy(update={"status": "inconclusive"})
+            check = check.model_copy(
+                update={
+                    "status": "inconclusive",
+                    "reason": message("threshold_reason.limit_in_interval"),
+                }
+            )
         sample = replace(experiment, draw=None if noise else mock.Mock())
         yield Evidence(sample, [check], trial.metrics)
 

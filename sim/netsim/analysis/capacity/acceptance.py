@@ -1,7 +1,6 @@
 """Tests a max load by the rule of the verdict: the low end must pass, and the value must not fail.
 
-The runs have a seed that the search has not seen, and no more of them are added near a limit. A
-load that passes so soon has room, so that it passes with other seeds too.
+The runs have a seed that the search has not seen.
 """
 
 from __future__ import annotations
@@ -39,8 +38,8 @@ def accept(
 
 def _accept_value(runner: Runner, base: Experiment, found: MaxLoad) -> MaxLoad:
     """Move the value toward the low end until it does not fail."""
-    value, low, high = found.factor.value, found.factor.low, found.factor.high
-    if not (value and low and high):
+    value, low = found.factor.value, found.factor.low
+    if not (value and low):
         return found
     if found.is_costly:
         # A verdict at a limit takes too long. Only a latency says where a gap has the limit.
@@ -49,15 +48,15 @@ def _accept_value(runner: Runner, base: Experiment, found: MaxLoad) -> MaxLoad:
         value = value if is_gradual else min(value, found.bracket.passing_bound or value)
         return replace(found, factor=replace(found.factor, value=value))
     for _ in range(MAX_VALUE_TESTS):
-        plain = _run_plain(runner, base, value)
+        plain = _run_plain(runner, base, value, must_pass=False)
         if plain.status != "fail":
             break
         # Near a limit, most figures grow at least as the load does, so a narrow miss is close.
         nearby = value * (1 + min(2 * plain.margin, -MIN_STEP))
-        value, high = max(math.sqrt(low * value), nearby), value
+        value = max(math.sqrt(low * value), nearby)
     else:
         value = low
-    return replace(found, factor=replace(found.factor, value=value, high=high))
+    return replace(found, factor=replace(found.factor, value=value))
 
 
 def _accept_low_end(
@@ -75,7 +74,7 @@ def _accept_low_end(
         if load <= 1 <= proposed and verdict and not any(map(_objects, verdict)):
             low = 1.0
             break
-        tested[load] = _run_plain(runner, base, load)
+        tested[load] = _run_plain(runner, base, load, must_pass=True)
         if not _objects(tested[load]):
             low = load
             break
@@ -92,11 +91,13 @@ def _accept_low_end(
     return replace(found, factor=factor, low_end_reason=found.low_end_reason or reason)
 
 
-def _run_plain(runner: Runner, base: Experiment, load: float) -> Evidence:
+def _run_plain(runner: Runner, base: Experiment, load: float, *, must_pass: bool) -> Evidence:
     """Return the evidence of the verdict at a load that is furthest from passing."""
     steady = replace(base.at_load(load), event="none", scope="load", baseline=None)
     experiment, rule = runner.prepare(steady, Confidence.VERIFY)
-    rule = rule._replace(max_runs=min(rule.max_runs, rule.runs), expected="pass")
+    # At the limit, further runs would only leave it open for longer.
+    max_runs = rule.max_runs if must_pass else min(rule.max_runs, rule.runs)
+    rule = rule._replace(max_runs=max_runs, expected="pass")
     found = take_until_failure(runner.iter_verdict(experiment, rule))
     return find_worst([each for each in found if _objects(each)] or found)
 
@@ -105,8 +106,8 @@ def _objects(evidence: Evidence) -> bool:
     """Return whether it does not pass, for a reason that a lower load may remove."""
     if evidence.status == "fail" or evidence.needs_longer_runs or not evidence.runs:
         return evidence.status != "pass"
-    open_checks = (each for each in evidence.checks if each.status == "inconclusive")
-    return any(each.margin is not None and each.reason is None for each in open_checks)
+    reasons = (each.reason for each in evidence.checks if each.status == "inconclusive")
+    return any(each and each.code == "threshold_reason.limit_in_interval" for each in reasons)
 
 
 def _is_missed(evidence: Evidence) -> bool:

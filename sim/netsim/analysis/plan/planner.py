@@ -13,6 +13,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from netsim.analysis.answer.max_load import prepare_search
+from netsim.analysis.capacity.acceptance import accept
 from netsim.analysis.capacity.bisection import (
     SearchPointVerdict,
     SearchResult,
@@ -160,6 +161,7 @@ class CapacityPlanner:
                 rule = LOAD._replace(runs=self.options.max_runs) if tolerance else LOAD
                 rule = rule.at_most(self.options.max_runs)
                 search = self.search_loads(alone, rule, tolerance or TOLERANCE, record)
+                search = search and accept(self.runner, alone, search, ())
         if search is None:
             passed = (x.at or 0 for x in self.evaluated_points if x.runs > 1 and x.status == "pass")
             return summary.model_copy(update={"low": max(passed, default=None)})

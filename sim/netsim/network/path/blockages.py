@@ -155,7 +155,7 @@ def _find_incompatible_engine_releases(model: Model) -> Iterator[Blockage]:
     """Yield each known defect that drops traffic between the nodes' Docker Engine releases."""
     releases = {group: model.scenario.release(group) for group in model.scenario.nodes}
     for defect in load_engine_defects():
-        if defect.drops is None or not defect.drops_traffic_in(model.scenario):
+        if defect.drops is None or not model.scenario.loses_traffic_by(defect):
             continue
         fixes = {
             group: fixed

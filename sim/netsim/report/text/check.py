@@ -147,6 +147,8 @@ def _describe_verdict(report: CheckData) -> tuple[str, str]:
         return INCOMPLETE, describe_missing_parts(report.missing_parts)
     if services := report.unable_to_serve:
         return "FAIL", f"{join_with_conjunction(services)} cannot serve requests (exit code 3)."
+    if any(each.stops_service for each in report.findings):
+        return "FAIL", "Some tasks cannot start (exit code 3)."
     if not report.valid:
         return "FAIL", "docker stack deploy would reject this stack (exit code 3)."
     if hard := [each for each in report.exceeded if each.status == "exceeded"]:

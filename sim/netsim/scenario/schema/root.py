@@ -14,6 +14,7 @@ from netsim.core.prices import Price, sum_prices
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError
 from netsim.scenario.assumptions import CALL_GUESS_KINDS, Assumption, Guess
+from netsim.scenario.engine_defects import EngineDefect
 from netsim.scenario.engine_versions import get_default_release, list_releases
 from netsim.scenario.file_scope import COMMAND_LINE, FileScope
 from netsim.scenario.findings import Finding
@@ -517,6 +518,18 @@ class Scenario(SchemaModel):
             return True
         fails = any(spec.image.fails_after is not None for spec in self.services.values())
         return fails or self._can_run_out_of_memory
+
+    def list_current_findings(self) -> list[Finding]:
+        """Return `findings` for its values, also those that were replaced after loading."""
+        findings = self._stack_checks.update(self, self._findings)
+        return [each for each in findings if each.kind.group != "not_modeled"]
+
+    def loses_traffic_by(self, defect: EngineDefect) -> bool:
+        """Return whether the nodes lose the traffic that a defect of Docker Engine drops."""
+        has_other_port = self.swarm.has_other_data_path_port
+        return defect.drops_traffic_with(
+            map(self.release, self.nodes), has_other_port=has_other_port
+        )
 
     @property
     def has_request_limit_exits(self) -> bool:

@@ -34,7 +34,7 @@ def find_unsupported_scenario_setting(scenario: Scenario) -> str | None:
     """
     keys = list(_find_unsupported_setting_paths(scenario, ""))
     keys += [f"load.{name}.sessions" for name in scenario.sessions]
-    if any(defect.drops_traffic_in(scenario) for defect in load_engine_defects()):
+    if any(map(scenario.loses_traffic_by, load_engine_defects())):
         keys.append("nodes.*.engine")
     if scenario.has_task_changes:  # Without events, this means that tasks can run out of memory.
         keys.append("services.*.memory")
