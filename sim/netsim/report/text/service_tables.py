@@ -16,13 +16,13 @@ from netsim.core.formatting import (
 )
 from netsim.core.grouping import group_by_key
 from netsim.network.model.names import parse_task_name
-from netsim.report.presentation.capacity import list_bottleneck_names
 from netsim.report.presentation.phrases import format_seconds
 from netsim.report.text.sections import (
     SectionContentBlock,
     TextTable,
     list_table,
 )
+from netsim.results.figures import list_bottleneck_names
 from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.services import AutoscalingMetrics, JobMetrics

@@ -91,10 +91,11 @@ def update_utilization_counters_to_now(run: RunState) -> None:
         server = run.servers[server_id]
         worker_id = server.newest_worker_id
         while worker_id != NULL_ROW_INDEX:
-            record_busy_time(
-                run, server.resource_counters_id, run.workers[worker_id].busy_since_ps, run.now_ps
-            )
-            worker_id = run.workers[worker_id].previously_created_worker_id
+            worker = run.workers[worker_id]
+            record_busy_time(run, server.resource_counters_id, worker.busy_since_ps, run.now_ps)
+            # A run may go on, and the time so far must not count again when the worker is done.
+            worker.busy_since_ps = max(worker.busy_since_ps, run.now_ps)
+            worker_id = worker.previously_created_worker_id
     flush_busy_time_to_time_series(run)
     flush_wait_histograms(run)
 
