@@ -43,12 +43,7 @@ def get_lasting_rate(row: FailureImpact, workload: str) -> float:
     ],
     ids=lambda each: getattr(each, "stem", ""),
 )
-def test_max_load_is_near_that_of_long_runs(
-    file: Path, true_rps: float, seed: int, request: pytest.FixtureRequest
-) -> None:
-    if (file.stem, seed) == ("pooled-calls", 1):
-        request.applymarker(pytest.mark.xfail(reason="112 req/s, from 102 to 123", strict=True))
-
+def test_max_load_is_near_that_of_long_runs(file: Path, true_rps: float, seed: int) -> None:
     result = netsim.run(file, seed=seed, effort="quick", failure_matrix=False)
 
     assert result.summary.capacity.rps.value == pytest.approx(true_rps, rel=0.1)

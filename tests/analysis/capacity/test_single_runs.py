@@ -9,7 +9,6 @@ import pytest
 
 from netsim.results.schema.summary import Capacity
 from tests.analysis.experiments import set_effort
-from tests.known_misses import known_miss
 from tools.consistency.case import Case, run_until_max_load
 from tools.consistency.queues import QUEUES, ROUNDING
 
@@ -55,9 +54,7 @@ def test_smallest_node_is_named_and_limits_the_load(tmp_path: Path) -> None:
 
     assert capacity.rps.low <= 200 <= capacity.rps.high
     assert (capacity.cause.code, capacity.cause.where) == ("cpu", "small")
-    reason = "One run passes at exactly 200 req/s, so the estimate is too high."
-    with known_miss(reason, error=capacity.rps.value / 200 - 1, at_most=0.055):
-        assert capacity.rps.value == pytest.approx(200, rel=0.05)
+    assert capacity.rps.value == pytest.approx(200, rel=0.05)
 
 
 @pytest.mark.full

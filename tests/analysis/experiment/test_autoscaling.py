@@ -69,8 +69,7 @@ def test_target_beyond_the_capacity_of_a_task_does_not_pass() -> None:
     assert result.status != "pass"
     assert result.summary.capacity.rps.low < 100
     assert result.summary.capacity.rps.high > 100
-    if result.summary.capacity.rps.value != pytest.approx(100, rel=0.05):
-        pytest.xfail("The estimate is 5.7% too high.")
+    assert result.summary.capacity.rps.value == pytest.approx(100, rel=0.05)
 
 
 @pytest.mark.full

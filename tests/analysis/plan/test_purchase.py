@@ -136,7 +136,8 @@ def test_no_plan_saves_a_pinned_database_unless_its_loss_is_accepted() -> None:
 
     assert (lost.status, lost.purchase.event.target) == ("impossible", "zone=a")
     assert accepted.status == "pass"
-    assert [step.event.kind for step in accepted.purchase.steps if step.kind == "buy"] == ["zone"]
+    reasons = [step.reason for step in accepted.purchase.steps if step.kind == "buy"]
+    assert [each.params["is_down"] for each in reasons] == [True]
 
 
 @pytest.mark.full
@@ -184,13 +185,13 @@ def test_zone_that_overloads_the_others_gets_nodes_before_any_setting_is_tried(
 
     found = netsim.plan(write_shop(), overrides=load, zone_down=True, accept=["db"])
 
-    assert (found.status, tried[0].cost) == ("pass", "hardware")
+    assert (found.status, found.purchase.steps[0].kind, tried) == ("pass", "buy", [])
 
 
 @pytest.mark.full
 def test_fewest_nodes_come_with_the_replicas_that_they_need() -> None:
-    """With four or five nodes, one has three tasks of 2/3 CPU, and is exactly at its limit."""
+    """Web needs 8 CPUs, so four nodes would be full. Five need the same number of tasks each."""
     found = netsim.plan(write_shop(), min_nodes="app", overrides=netsim.Overrides(load=4))
 
-    assert (found.summary.value, found.set) == (6, {"services.web.replicas": "12"})
+    assert (found.summary.value, found.set) == (5, {"services.web.replicas": "15"})
     assert max(point.at for point in found.points) <= 50

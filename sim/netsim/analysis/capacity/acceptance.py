@@ -15,6 +15,7 @@ from netsim.analysis.experiment.confidence import Confidence
 from netsim.analysis.experiment.evidence import Evidence, find_worst, take_until_failure
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.experiment.stopping import CLEAR_MARGIN
 from netsim.results.schema.summary import LowEndReason
 
 #: The loads that are tested, as fractions of the proposed low end.
@@ -42,9 +43,11 @@ def _accept_value(runner: Runner, base: Experiment, found: MaxLoad) -> MaxLoad:
     if not (value and low):
         return found
     if found.is_costly:
-        # A verdict at a limit takes too long. Only a latency says where a gap has the limit.
+        # A verdict at a limit takes too long. A collapse does not say where in a gap it starts.
         failure = found.lowest_failure
-        is_gradual = failure and all(each.kind == "latency" for each in failure.missed)
+        is_gradual = not failure or all(
+            each.kind == "latency" or (each.margin or 0) > -CLEAR_MARGIN for each in failure.missed
+        )
         value = value if is_gradual else min(value, found.bracket.passing_bound or value)
         return replace(found, factor=replace(found.factor, value=value))
     for _ in range(MAX_VALUE_TESTS):
