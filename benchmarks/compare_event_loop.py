@@ -23,7 +23,7 @@ WARMUP_STEP_COUNT, STEP_COUNT = 10, 50
 #: Simulates one step for each line of input, and prints its CPU time.
 WORKER_PROGRAM = """
 import sys, time
-from netsim.analysis.loading import load
+from netsim.analysis.inputs.loading import load
 from netsim.network.build import build_model
 from netsim.simulation.dataplane.engine import DataPlane
 from netsim.simulation.dataplane.setup.topology import Topology

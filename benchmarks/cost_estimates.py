@@ -27,7 +27,7 @@ from benchmarks.generated_scenarios import (
     generate_two_tier,
 )
 from benchmarks.measure_process import measure_process
-from netsim.analysis.loading import load, loads
+from netsim.analysis.inputs.loading import load, loads
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
 from netsim.simulation.runner.cost_model import estimate_run_time_and_memory

@@ -21,7 +21,7 @@ import numpy as np
 
 from benchmarks.generated_scenarios import generate_two_tier
 from benchmarks.star_transfers import LINK_BYTES_PER_S, generate_transfers
-from netsim.analysis.loading import load, loads
+from netsim.analysis.inputs.loading import load, loads
 from netsim.network.build import build_model
 from netsim.scenario import Scenario
 from netsim.simulation.flow.fluid import FluidSimulation

@@ -12,7 +12,7 @@ from unittest import mock
 import pytest
 
 import netsim
-from netsim.analysis.loading import load
+from netsim.analysis.inputs.loading import load
 from netsim.core.portability import IS_WINDOWS
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord

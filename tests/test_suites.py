@@ -40,7 +40,7 @@ def test_quick_cases(name): pass
 MANY_RUNS = """
 import pytest
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 
 @pytest.mark.parametrize("runs", [5, 6, pytest.param(7, marks=pytest.mark.slow)])
 def test_runs(runs):

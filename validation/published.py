@@ -24,7 +24,7 @@ import numpy as np
 import yaml
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.results.metrics.cost_range import (
     add_latency_and_throughput_ranges,

@@ -12,7 +12,7 @@ import pytest
 import yaml
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from tools.consistency import __main__ as command
 from tools.consistency.canary import CANARY, SERVES_OVERLOAD

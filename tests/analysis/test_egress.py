@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.report.html.network_map import NetworkMap
 from netsim.report.presentation import build_run_view
 from tests.simulation.dataplane.test_connection_lab import DATA, LATE

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.demand.draws import find_shared_task
 from netsim.network.limits import check_limits

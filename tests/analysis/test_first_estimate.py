@@ -6,7 +6,7 @@ import pytest
 
 import netsim
 from netsim.analysis.first_estimate import FirstEstimate, estimate_capacity
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 
 SCENARIO = """netsim: 1

@@ -9,8 +9,8 @@ from unittest.mock import Mock, patch
 import pytest
 import yaml
 
-from netsim.analysis import host_calibration
-from netsim.analysis.host_calibration import HostCosts, _predict, calibrate
+from netsim.analysis.inputs import host_calibration
+from netsim.analysis.inputs.host_calibration import HostCosts, _predict, calibrate
 from netsim.importers.benchmarks import Measurement
 
 #: The payload of a frame of 1,538 bytes.

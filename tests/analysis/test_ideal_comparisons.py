@@ -9,8 +9,8 @@ import pytest
 import netsim
 from netsim.analysis.compare.run import _load_inputs
 from netsim.analysis.compare.side import Side
-from netsim.analysis.loading import load_as_written
-from netsim.analysis.measured_fit import fit_to_measurements
+from netsim.analysis.inputs.loading import load_as_written
+from netsim.analysis.inputs.measured_fit import fit_to_measurements
 from netsim.analysis.run import open_run
 from netsim.core.stats.intervals import Estimate
 from tests.results.made_up import S, get_ends, near

@@ -7,7 +7,7 @@ import pytest
 import netsim
 from netsim.analysis.answer.incident import replay_incident
 from netsim.analysis.failures.selection import is_incident
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.recommend.catalog import explain_lack_of_change
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model

@@ -8,7 +8,7 @@ from functools import cache
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.scenario.schema.types import SchemaModel
 from tools.consistency.large_swarms import generate_swarm, load_settings

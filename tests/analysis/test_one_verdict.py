@@ -7,7 +7,7 @@ import math
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 
 pytestmark = pytest.mark.slow
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.analysis.loading import load, loads
+from netsim.analysis.inputs.loading import load, loads
 from netsim.importers.stack.interpolation import parse_env_file
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.validation.calls import MAX_CALL_DEPTH

@@ -7,7 +7,7 @@ from unittest.mock import Mock, patch
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.run import run
 from netsim.analysis.verify import VerificationData, VerifiedMetric, verify
 from netsim.core.errors import ResultError

@@ -13,7 +13,7 @@ import simpy
 import yaml
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.scenario.schema.events import OperationSpec
 from netsim.scenario.schema.fault_spec import FAULT_KINDS, FaultSpec
 from tools.examples import EXAMPLE_FILES

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.plan.result import PlanCandidate
 from tests.analysis.sample_results import make_plan
 from tests.report.simulated_results import simulate

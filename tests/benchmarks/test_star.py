@@ -6,7 +6,7 @@ import pytest
 
 from benchmarks.measure_case import STAR_SCENARIO_PATH
 from benchmarks.peers.simpy_star import GAP_S, TRANSMISSION_TIME_S
-from netsim.analysis.loading import load
+from netsim.analysis.inputs.loading import load
 from netsim.network.build import build_model
 from netsim.simulation.run import simulate
 

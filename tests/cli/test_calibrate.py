@@ -9,7 +9,7 @@ from statistics import median
 import pytest
 
 import netsim
-from netsim.analysis.host_calibration import calibrate
+from netsim.analysis.inputs.host_calibration import calibrate
 from netsim.importers.benchmarks import Measurement, read_measurements
 from netsim.network.build import build_model
 from netsim.scenario.problems import ScenarioError

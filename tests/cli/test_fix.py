@@ -18,7 +18,7 @@ from netsim.analysis.fix.fixer import Fixer
 from netsim.analysis.fix.goals import iter_event_goals
 from netsim.analysis.fix.result import Alternative, FixData, GoalFigures, GoalResult
 from netsim.analysis.fix.run import check_against_matrix, warn_of_unchecked_starts
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.recommend.patch import Patcher
 from netsim.report.text.fix import render_fix_text
 from netsim.scenario.goals import Goals

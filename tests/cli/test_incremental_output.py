@@ -10,7 +10,7 @@ import pytest
 
 import netsim
 from netsim.analysis.experiment.run_store import RunStore
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.report.text.terminal import IncrementalRunText, render_run
 from netsim.results.result import ResultData
 from netsim.scenario.schema.root import Scenario

@@ -37,8 +37,8 @@ def select(arguments: dict[str, Any], keys: str) -> list[Any]:
 @pytest.mark.parametrize(
     ("function", "command"),
     [
-        ("analysis.loading.load", "run tiny.yaml"),
-        ("analysis.loading.load", "verify tiny.yaml --against ."),
+        ("analysis.inputs.loading.load", "run tiny.yaml"),
+        ("analysis.inputs.loading.load", "verify tiny.yaml --against ."),
         ("analysis.check.check", "check tiny.yaml"),
         ("analysis.plan.search.plan", "plan tiny.yaml"),
         ("analysis.fix.run.fix", "fix tiny.yaml"),
@@ -205,7 +205,7 @@ def test_calibrate_writes_only_a_usable_profile(exit_code: int, *, is_usable: bo
         Path(name).write_bytes(PING.read_bytes())
 
     with (
-        patch("netsim.analysis.host_calibration.calibrate", return_value=fit) as calibrate,
+        patch("netsim.analysis.inputs.host_calibration.calibrate", return_value=fit) as calibrate,
         patch("netsim.report.text.calibrate.render_calibration", return_value=""),
     ):
         result = invoke("calibrate a.txt --overlay b.txt --softirq tiny.yaml=85% -o host.yaml")

@@ -16,7 +16,7 @@ import pytest
 import yaml
 
 import netsim
-from netsim.analysis.loading import load, loads
+from netsim.analysis.inputs.loading import load, loads
 from netsim.importers.live.api_models import parse_networks_response
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits

@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
 from netsim.network.linux.flow_hash import select_parallel_link

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 
 TWO_NODES = """
 netsim: 1

@@ -12,7 +12,7 @@ from typing import Any
 import numpy as np
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from tests.helpers import REPO_ROOT, SECOND_PS, simulate_with_log
 from tests.known_misses import known_miss
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import cache
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.run import run
 from netsim.results.result import ResultData
 from tests.answers import share

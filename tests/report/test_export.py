@@ -17,7 +17,7 @@ from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.cli.export import ExportFormat, write_exports
 from netsim.network.build import build_model
 from netsim.report.export.openmetrics import format_openmetrics

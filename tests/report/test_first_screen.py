@@ -10,7 +10,7 @@ from bs4 import BeautifulSoup
 
 import netsim
 from netsim.analysis.failures.by_service import estimate_rescheduling_s
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.importers.stack import estimates, nodes
 from netsim.report.html.run_page import render_run as render_page
 from netsim.report.text.markdown import render_run_markdown

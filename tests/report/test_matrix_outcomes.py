@@ -7,7 +7,7 @@ import re
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.report.presentation.causes import describe_causes

@@ -8,7 +8,7 @@ import pytest
 
 import netsim
 from netsim.analysis.check import check
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.messages import message
 from netsim.report.html.network_layers import sum_latency_by_network_layer
 from netsim.report.messages import render

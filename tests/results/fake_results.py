@@ -9,7 +9,7 @@ import numpy as np
 
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.judging import judge_runs, list_reported_checks
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.api.result import Result
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model

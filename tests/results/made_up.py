@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 from numpy.typing import ArrayLike
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate

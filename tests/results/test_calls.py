@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.report.presentation.verdict import describe_verdict
 from netsim.results.metrics.calls import estimate_call_error_rate, find_failing_calls
 from netsim.results.records.accounts import Account

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.cause import Cause
 from tests.helpers import REPO_ROOT, load_scenario_text
 from tools.examples import EXAMPLE_FILES

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.report.messages import render
 from netsim.report.presentation.verdict import describe_verdict
 

@@ -6,7 +6,7 @@ import pytest
 import yaml
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.scenario.overrides import Overrides
 from tests.answers import get_default_answer
 from tests.report.simulated_results import QUICK_KINDS, simulate

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.grouping import sum_by_key
 from netsim.network.build import build_model
 from netsim.results.cost import compute_monthly_cost, estimate_price

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.report.presentation.failure_matrix import list_unsimulated_defects
 from netsim.results.docker_releases import USAGE_CHECK_BY_DOCKER_FEATURE
 from netsim.scenario.engine_defects import find_safe_upgrade, load_engine_defects

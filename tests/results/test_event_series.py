@@ -7,7 +7,7 @@ from functools import cache
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.report.html.timeline import lay_out_timeline
 from netsim.results.schema.event_series import EventSeries, Series
 

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.report.ci.annotations import DOCS_URL_VARIABLE, render_sarif
 from netsim.report.messages import load_catalog
 from netsim.report.text.check import render_check

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.harm_levels import HarmLevel
 from netsim.report.presentation.matrix_figures import format_error_duration, format_failures
 from netsim.results.impact.outcome import Circumstances, ClientImpact, classify

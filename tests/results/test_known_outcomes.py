@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.errors import InternalError
 from netsim.core.stats.intervals import Estimate
 from netsim.results.schema.summary import Capacity, Summary

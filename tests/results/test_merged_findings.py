@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.report.messages import render
 from tests.importers.stack.helpers import write_services
 

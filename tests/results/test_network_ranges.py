@@ -9,7 +9,7 @@ from statistics import median
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.linux.host_profile import load_profile
 from netsim.report.presentation.capacity import list_network_uncertainty_notes

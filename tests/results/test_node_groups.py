@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.messages import Param, message
 from netsim.core.stats.intervals import Estimate
 from netsim.network.build import build_model

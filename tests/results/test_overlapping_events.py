@@ -8,7 +8,7 @@ from functools import cache
 import pytest
 
 import netsim
-from netsim.analysis.loading import load, loads
+from netsim.analysis.inputs.loading import load, loads
 from netsim.network.build import build_model
 from netsim.results.metrics.failovers import (
     collect_longest_recovery_step_times_s,

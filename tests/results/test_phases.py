@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.report.text.terminal import render_run
 from netsim.results.metrics.failovers import compute_failover_metrics

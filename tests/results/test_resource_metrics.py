@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from tests.results.fake_results import (
     make_resource_record,
     make_result,

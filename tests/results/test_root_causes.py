@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.results.impact.outcome import Circumstances, classify, measure_client_impact
 from netsim.results.schema.outcome import Outcome

@@ -7,7 +7,7 @@ from functools import cache
 from types import SimpleNamespace
 from typing import Any
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.messages import Message, message
 from netsim.network.build import build_model
 from netsim.network.limits.base import Limit

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.stats.queueing import compute_mean_slowdown
 from netsim.report.presentation.sizing import describe_sizing
 from netsim.results.schema.sizing import GroupSizing, Shortage, Sizing

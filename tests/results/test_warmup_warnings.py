@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.messages import message
 from netsim.results.metrics.warmup_warnings import (
     find_warmup_warnings,

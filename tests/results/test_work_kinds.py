@@ -8,7 +8,7 @@ import pytest
 
 import netsim
 from netsim.analysis.experiment.short_runs import choose_first_period
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.cause import CauseCode
 from netsim.core.messages import message
 from netsim.network.build import build_model

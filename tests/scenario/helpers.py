@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import PathTuple, Problem, ScenarioError
 from netsim.scenario.schema.root import Scenario

@@ -3,7 +3,7 @@
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 
 HOST = """netsim: 1
 nodes: {box: {cores: 1}}

@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.errors import InputFileError
 from netsim.core.time_units import PS_PER_S
 from netsim.importers.stack.importer import import_stack

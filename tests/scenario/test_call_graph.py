@@ -6,7 +6,7 @@ import pickle
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.demand.compute import compute_demand
 from netsim.scenario import fan_out, open_load

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.schema.targets import Selector, Target
 from netsim.scenario.schema.work import CallSpec

@@ -6,7 +6,7 @@ import pytest
 
 import netsim
 from netsim.analysis.experiment.run_length import estimate_pool_cycle_s
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.time_units import NEVER_PS, PS_PER_S
 from netsim.scenario.time_scales import compute_response_deadline_ps, count_requests_for_sizes
 from tests.scenario.helpers import load_services

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.recommend.change import ScenarioChange
 from netsim.core.messages import message
 from netsim.scenario.clients import find_idle_races

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.scenario.thresholds import parse_thresholds
 from tests.scenario.helpers import (
     collect_codes_and_paths,

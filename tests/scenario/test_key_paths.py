@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.scenario import Scenario
 from netsim.scenario.overrides import Overrides
 from tests.scenario.helpers import (

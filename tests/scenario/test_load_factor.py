@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.scenario import Scenario, ScenarioError
 from netsim.scenario.load_factor import compute_load_factor_for_rate, scale_scenario_load
 from netsim.scenario.overrides import Overrides, parse_load_option

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from netsim.analysis.loading import load
+from netsim.analysis.inputs.loading import load
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario import ScenarioError
 from netsim.scenario.schema.load import ArrivalRate

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.recommend.node_counts import resize_group
 from netsim.network.build import build_model
 from tests.helpers import simulate_with_log

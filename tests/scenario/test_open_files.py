@@ -10,7 +10,7 @@ import json
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.scenario.programs import identify_program
 from tests.helpers import REPO_ROOT
 

@@ -7,7 +7,7 @@ import random
 import pytest
 import yaml
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.scenario import ScenarioError
 from netsim.scenario.validation.partial import UNKNOWN_NAME_ERROR_CODES
 from tests.scenario.helpers import (

@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from tests.helpers import REPO_ROOT
 from tools import docs_machines, docs_scenario, docs_software, scenario_schema

@@ -11,7 +11,7 @@ import pytest
 import yaml
 from typer.testing import CliRunner
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.cli import main as cli
 from netsim.scenario import ScenarioError
 from netsim.scenario.problems import PathTuple

@@ -9,7 +9,7 @@ import jsonschema
 import pytest
 import yaml
 
-from netsim.analysis.loading import load, loads
+from netsim.analysis.inputs.loading import load, loads
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.json_schema import read_shipped_schema
 from tests.scenario.helpers import (

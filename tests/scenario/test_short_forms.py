@@ -8,7 +8,7 @@ import jsonschema
 import pytest
 import yaml
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.scenario.json_schema import read_shipped_schema
 from netsim.scenario.problems import ScenarioError
 

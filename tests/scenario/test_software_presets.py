@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from netsim.analysis.loading import load, loads
+from netsim.analysis.inputs.loading import load, loads
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario import Scenario
 from netsim.scenario.programs import identify_program, merge_program_files

@@ -2,7 +2,7 @@
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.scenario.call_graph import get_call_graph
 from netsim.scenario.problems import ScenarioError
 

@@ -6,7 +6,7 @@ import math
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.schema.distributions import Distribution
 from tests.scenario.helpers import collect_problems, load_services, write_scenario

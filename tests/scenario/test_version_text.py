@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.sweep.result import expand_variant
 from netsim.analysis.sweep.spec import apply_point, read_sweep_file
 from netsim.network.build import build_model

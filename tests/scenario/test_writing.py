@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.scenario.writing import iter_overrides
 from tests.scenario.helpers import write_scenario
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from tests.scenarios.shipped_runs import run_variant
 
 pytestmark = pytest.mark.slow

@@ -10,7 +10,7 @@ import pytest
 from scipy.stats import kstest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.recommend.proposals.nodes import propose_unblocking_traffic
 from netsim.network.build import build_model
 from netsim.network.path.unreachable_tasks import list_unreachable_tasks

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.simulation.run import SimulationRun
 from tools.consistency.leaks import find_leaks, list_resources_in_use

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from netsim.analysis.failures.cases import list_node_failures
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.model.required_ports import list_required_ports
 from netsim.results.records.run_record import RunRecord

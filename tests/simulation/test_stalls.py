@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core import watchdog
 from netsim.core.errors import StalledSimulationError
 from netsim.network.build import build_model

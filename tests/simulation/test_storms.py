@@ -13,7 +13,7 @@ import numpy as np
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.cause import CauseCode
 from netsim.network.build import build_model
 from netsim.network.linux.conntrack import layout

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 import netsim
 from netsim.analysis.experiment.effort import EFFORTS
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.harm_levels import HarmLevel
 from netsim.results.result import ResultData
 from tools.consistency.case import Case

@@ -13,7 +13,7 @@ import yaml
 
 import netsim
 from netsim.analysis.experiment.experiment import Experiment
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.demand import Demand, compute_demand
 from netsim.results.result import ResultData

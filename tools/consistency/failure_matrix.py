@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 
 import netsim
 from netsim.analysis.experiment.maintenance import merge_drains
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model

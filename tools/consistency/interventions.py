@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 from copy import deepcopy
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from tools.consistency.case import Case
 from tools.consistency.registry import Figure, Observation, consistency_check
 from tools.consistency.scenarios import Keys

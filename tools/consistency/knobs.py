@@ -13,7 +13,7 @@ from dataclasses import fields, replace
 from unittest.mock import patch
 
 from netsim.analysis.experiment.effort import EFFORTS, Effort
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.run import run
 from tools.consistency.case import Case
 from tools.consistency.mixed_swarms import generate_mixed_swarm

@@ -20,7 +20,7 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import Stopping
 from netsim.analysis.failures.series import CaseSeries
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.metrics import LATENCY_QUANTILES
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model

@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.jit.records import NULL_ROW_INDEX
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model

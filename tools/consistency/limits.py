@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Mapping
 from copy import deepcopy
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.cause import Cause
 from netsim.results.result import ResultData
 from netsim.results.schema.thresholds import ThresholdResult

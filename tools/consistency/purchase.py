@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.plan.result import Purchase
 from netsim.core.prices import HOURS_PER_MONTH
 from netsim.network.build import build_model

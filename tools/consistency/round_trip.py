@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 import netsim
-from netsim.analysis.measured_fit import remove_client_latency
+from netsim.analysis.inputs.measured_fit import remove_client_latency
 from netsim.cli.main import main
 from netsim.cli.options import parse_overrides
 from netsim.core.time_units import PS_PER_S

@@ -12,7 +12,7 @@ from unittest.mock import patch
 
 import netsim
 from netsim.analysis.experiment.effort import EFFORTS
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.results.schema.failure_matrix import FailureImpact
 from tools.consistency.case import Case
 from tools.consistency.registry import Figure, Observation, consistency_check

@@ -7,7 +7,7 @@ import random
 from collections.abc import Iterator
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from tools.consistency import rewrites
 from tools.consistency.case import Case
 from tools.consistency.long_run import SEED_OFFSET

@@ -11,7 +11,7 @@ import math
 import random
 from collections.abc import Callable
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.model.entities import Task
 from tools.consistency.scenarios import Keys

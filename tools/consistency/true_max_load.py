@@ -16,7 +16,7 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.run_length import RunPeriod
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.demand import compute_demand

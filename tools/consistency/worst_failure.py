@@ -14,7 +14,7 @@ from typing import NamedTuple
 from unittest.mock import patch
 
 from netsim.analysis.experiment.effort import EFFORTS
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.run import run
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model

@@ -22,7 +22,7 @@ from typing import Any
 import psutil
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.errors import EngineError, ResultError
 from netsim.importers.stack.importer import import_parsed_stack
 from netsim.importers.stack.loader import parse_stack

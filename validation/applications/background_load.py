@@ -19,7 +19,7 @@ from statistics import fmean
 import numpy as np
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.importers.live.recording import read_recording
 from netsim.results.measured_load import get_client_network_time_s
 from netsim.scenario.load_factor import scale_scenario_load

@@ -21,8 +21,8 @@ from typing import Any
 import numpy as np
 
 import netsim
-from netsim.analysis.import_runs import remove_client_latency, simulate_imported_scenario
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.import_runs import remove_client_latency, simulate_imported_scenario
+from netsim.analysis.inputs.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.importers.live.api_models import ContainerStatsSample
 from netsim.importers.live.cost_fit import CpuUsageAtLoad, fit_cpu_cost

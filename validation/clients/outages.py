@@ -23,7 +23,7 @@ from typing import Any, NamedTuple
 import numpy as np
 import yaml
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration
 from netsim.network.build import build_model

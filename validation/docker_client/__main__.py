@@ -15,7 +15,7 @@ from typing import Any
 
 import yaml
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.api.check import check
 from netsim.importers.live.api_models import build_swarm
 from netsim.importers.live.as_stack import convert_swarm_to_stack

@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.path.trace import trace
 

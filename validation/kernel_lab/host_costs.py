@@ -17,7 +17,7 @@ from statistics import median
 from tempfile import TemporaryDirectory
 
 import netsim
-from netsim.analysis.host_calibration import HostCosts, calibrate
+from netsim.analysis.inputs.host_calibration import HostCosts, calibrate
 from netsim.importers.benchmarks import read_measurements
 from validation.kernel_lab.recordings import FOLDER
 from validation.kernel_lab.topology import Topology, ip, isolate, shell

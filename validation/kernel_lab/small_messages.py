@@ -15,7 +15,7 @@ from statistics import median
 from typing import Any
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from validation.kernel_lab import echo_trial
 from validation.kernel_lab.echo_trial import Case
 from validation.kernel_lab.recordings import FOLDER

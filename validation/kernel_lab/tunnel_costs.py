@@ -18,7 +18,7 @@ from statistics import median
 from tempfile import TemporaryDirectory
 
 import netsim
-from netsim.analysis.host_calibration import HostCosts, calibrate
+from netsim.analysis.inputs.host_calibration import HostCosts, calibrate
 from netsim.importers.benchmarks import read_measurements
 from validation.kernel_lab.host_costs import PATHS, SCENARIO, build_hosts
 from validation.kernel_lab.recordings import FOLDER

@@ -9,7 +9,7 @@ import json
 import sys
 from typing import Any
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RequestOutcome

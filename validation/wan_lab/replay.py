@@ -11,7 +11,7 @@ from unittest.mock import patch
 
 import numpy as np
 
-from netsim.analysis.loading import load
+from netsim.analysis.inputs.loading import load
 from netsim.core.grouping import group_by_key
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model

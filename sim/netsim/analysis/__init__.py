@@ -7,5 +7,5 @@ Every analysis returns typed data without prose. `netsim.report` renders it. Fro
 3. `recommend` finds the changes that help.
 4. `answer` is the list of steps that `netsim run` takes, and the other commands share.
 5. The commands are pipelines over these: `run`, `plan`, `fix`, `sweep`, `compare`, `verify` and
-   `what_if`. `loading` reads their input. `check` and `trace` inspect it without simulating.
+   `what_if`. `inputs` prepares their input. `check` and `trace` inspect it without simulating.
 """

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from pydantic import Field, computed_field
 
-from netsim.analysis.loading import InputFiles, load_as_written
+from netsim.analysis.inputs.loading import InputFiles, load_as_written
 from netsim.analysis.result_base import AnalysisModel, get_hostnames
 from netsim.core.missing_parts import MissingPart, collect_missing_parts, list_missing_parts
 from netsim.network.build import build_model

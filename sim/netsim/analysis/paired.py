@@ -10,7 +10,7 @@ from __future__ import annotations
 import hashlib
 from typing import Any, NamedTuple
 
-from netsim.analysis.loading import InputFiles
+from netsim.analysis.inputs.loading import InputFiles
 from netsim.analysis.run import open_run
 from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.grouping import group_by_key

@@ -28,7 +28,7 @@ from netsim.analysis.experiment.runner import Execution, open_runner
 from netsim.analysis.experiment.stopping import Stopping, read_stopping_rule
 from netsim.analysis.failures.selection import is_incident, parse_event_pattern
 from netsim.analysis.first_estimate import estimate_capacity
-from netsim.analysis.loading import InputFiles, load
+from netsim.analysis.inputs.loading import InputFiles, load
 from netsim.analysis.progress import ProgressCallbacks, ProgressTracker
 from netsim.core.errors import EngineError, Interrupted, TimeLimitError
 from netsim.core.interrupt import stop_promptly

@@ -8,7 +8,7 @@ from typing import Any
 
 from pydantic import Field
 
-from netsim.analysis.loading import InputFiles, load_as_written
+from netsim.analysis.inputs.loading import InputFiles, load_as_written
 from netsim.analysis.result_base import AnalysisModel, get_hostnames
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model

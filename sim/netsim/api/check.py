@@ -7,7 +7,7 @@ from html import escape
 from typing import TYPE_CHECKING
 
 from netsim.analysis import check as analysis
-from netsim.analysis.loading import InputFiles
+from netsim.analysis.inputs.loading import InputFiles
 from netsim.api.json_document import JsonDocument
 from netsim.report.messages import render
 from netsim.report.text.check import render_check

@@ -10,7 +10,7 @@ from netsim.analysis.compare import option_run
 from netsim.analysis.compare.option_result import OptionComparisonData
 from netsim.analysis.compare.run_options import RunOptions
 from netsim.analysis.experiment.runner import Execution
-from netsim.analysis.loading import InputFiles
+from netsim.analysis.inputs.loading import InputFiles
 from netsim.analysis.progress import ProgressCallbacks
 from netsim.api.json_document import JsonDocument
 from netsim.core.output_files import write_text_files

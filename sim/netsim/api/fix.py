@@ -11,7 +11,7 @@ from pydantic import PrivateAttr
 from netsim.analysis.experiment.runner import Execution
 from netsim.analysis.fix import run as analysis
 from netsim.analysis.fix.result import FixData
-from netsim.analysis.loading import InputFiles
+from netsim.analysis.inputs.loading import InputFiles
 from netsim.analysis.progress import ProgressCallbacks
 from netsim.api.json_document import JsonDocument
 from netsim.core.errors import NetsimError

@@ -1,5 +1,5 @@
 """The public `load` function."""
 
-from netsim.analysis.loading import load
+from netsim.analysis.inputs.loading import load
 
 __all__ = ["load"]

@@ -9,7 +9,7 @@ from html import escape
 from typing import TYPE_CHECKING
 
 from netsim.analysis.experiment.runner import Execution
-from netsim.analysis.loading import InputFiles
+from netsim.analysis.inputs.loading import InputFiles
 from netsim.analysis.plan import search as analysis
 from netsim.analysis.plan.planner import SearchOptions
 from netsim.analysis.plan.result import MONTHS_PER_PERIOD, Growth, PlanData, PlanQuestion

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from netsim.analysis import run as analysis
 from netsim.analysis.experiment.runner import Execution
 from netsim.analysis.experiment.stopping import Stopping
-from netsim.analysis.loading import InputFiles
+from netsim.analysis.inputs.loading import InputFiles
 from netsim.analysis.progress import ProgressCallbacks
 from netsim.api.result import Result
 from netsim.network.model.entities import Model

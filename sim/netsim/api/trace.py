@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from netsim.analysis import trace as analysis
-from netsim.analysis.loading import InputFiles
+from netsim.analysis.inputs.loading import InputFiles
 from netsim.api.json_document import JsonDocument
 from netsim.network.path.reachability import UnreachableError
 from netsim.network.path.trace import DEFAULT_PAYLOAD_BYTES, BlockedPathError

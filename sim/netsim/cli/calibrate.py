@@ -59,7 +59,7 @@ def calibrate_profile(
         netsim calibrate throughput.json latency.txt -o profile.yaml
         netsim calibrate --softirq shop.yaml=85% -o profile.yaml
     """
-    from netsim.analysis.host_calibration import calibrate
+    from netsim.analysis.inputs.host_calibration import calibrate
     from netsim.importers.benchmarks import Measurement, read_measurements
     from netsim.report.text.calibrate import INSTRUCTIONS, render_calibration
 

@@ -90,8 +90,8 @@ def import_scenario(
         netsim import --live --host ssh://manager-1 --requests access.log -o swarm.yaml
         netsim import docker-stack.yml --traces traces.jsonl -o scenario.yaml
     """
-    from netsim.analysis.guessed_calls import remove_invalid_calls
-    from netsim.analysis.loading import loads
+    from netsim.analysis.inputs.guessed_calls import remove_invalid_calls
+    from netsim.analysis.inputs.loading import loads
     from netsim.importers.live.importer import import_swarm
     from netsim.importers.live.inspect_files import import_inspect_files, is_inspect_file
     from netsim.importers.live.load import apply_traffic
@@ -123,7 +123,7 @@ def import_scenario(
 
     source = live.TrafficSource(requests, log_format, prometheus_url)
     if swarm_count:
-        from netsim.analysis.import_runs import simulate_imported_scenario
+        from netsim.analysis.inputs.import_runs import simulate_imported_scenario
 
         imported: ImportedStack | None = import_swarm(
             [live.measure_swarm(hosts, duration, source, quiet=quiet)]
@@ -148,7 +148,7 @@ def import_scenario(
             if not inspected:
                 remove_invalid_calls(imported, loads)
             if traffic is not None:
-                from netsim.analysis.import_runs import fit_imported_scenario
+                from netsim.analysis.inputs.import_runs import fit_imported_scenario
 
                 _set_cpu_times(imported, given.set)  # The waits are fitted to them.
                 apply_traffic(

@@ -322,7 +322,7 @@ def _parse_service_loads(texts: Sequence[str]) -> dict[str, float]:
 
 def note_merged_stacks(files: Sequence[Path]) -> None:
     """Print how to pass several stacks, if files are about to be merged that look like such."""
-    from netsim.analysis.loading import find_complete_later_file
+    from netsim.analysis.inputs.loading import find_complete_later_file
 
     if file := find_complete_later_file(files):
         print_stderr(
@@ -346,7 +346,7 @@ def override_thresholds(
     added = goals.list_thresholds() if goals else []
     if not (texts or added):
         return overrides
-    from netsim.analysis.loading import load_as_written
+    from netsim.analysis.inputs.loading import load_as_written
     from netsim.analysis.plan.thresholds import parse_threshold_option
 
     scenario = load_as_written(files, overrides)

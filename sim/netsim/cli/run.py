@@ -175,7 +175,7 @@ def run_scenario(
         netsim run docker-stack.yml --nodes 3x4 --load 120/s --cpu web=25ms
         netsim run scenario.yaml --zero-downtime --accept db --effort verdict
     """
-    from netsim.analysis.loading import load
+    from netsim.analysis.inputs.loading import load
     from netsim.api.run import run
     from netsim.core.missing_parts import collect_missing_parts
     from netsim.report.presentation.verdict import describe_verdict

@@ -64,7 +64,7 @@ def verify_scenario(
     Examples:
         netsim verify swarm.yaml --against recording --tolerance 30%
     """
-    from netsim.analysis.loading import load
+    from netsim.analysis.inputs.loading import load
     from netsim.analysis.run import run
     from netsim.analysis.verify import verify
     from netsim.api.verify import Verification

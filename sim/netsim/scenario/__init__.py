@@ -1,6 +1,6 @@
 """The scenario language: its schema, loading and validation.
 
-Read a file with `netsim.analysis.loading.load` (public as `netsim.load`). To learn this package,
+Read a file with `analysis.inputs.loading.load` (public as `netsim.load`). To learn this package,
 start with `schema.root.Scenario`, then follow `loader.parse_scenario` through its steps:
 
 1. `text_files` reads the file, and `yaml_tree` parses it into a tree in which every value knows its

@@ -144,7 +144,7 @@ def parse_scenario(
     source: str | None = None,
     given_files: Sequence[str] = (),
 ) -> Scenario:
-    """Parse and validate a scenario. Most code calls `netsim.analysis.loading.loads` instead.
+    """Parse and validate a scenario. Most code calls `analysis.inputs.loading.loads` instead.
 
     Args:
         text: The scenario in YAML.

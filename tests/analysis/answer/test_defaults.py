@@ -13,7 +13,7 @@ from netsim.analysis.answer.defaults.table import DEFAULTS
 from netsim.analysis.answer.other_values import OTHER_VALUES
 from netsim.analysis.answer.thresholds import THRESHOLDS
 from netsim.analysis.experiment.effort import EFFORTS
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.report.text.terminal import render_run
 from netsim.results.schema.summary import DecisiveDefault, DefaultName
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.analysis.loading import find_complete_later_file, load
+from netsim.analysis.inputs.loading import find_complete_later_file, load
 from netsim.cli.options import parse_overrides
 from netsim.results.result import ResultData
 from netsim.scenario.cluster_options import ClusterOptionError

@@ -9,7 +9,7 @@ import pytest
 from netsim.analysis.answer.guesses import GUESSES
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.capacity import assumption_ranges
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from netsim.scenario.assumptions import Assumption

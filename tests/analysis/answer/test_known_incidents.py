@@ -8,7 +8,7 @@ import pytest
 
 import netsim
 from netsim.analysis.answer import plan
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.results.schema.summary import Summary
 from tests.analysis.experiments import set_effort
 from tests.analysis.recommend.proposals import propose

@@ -9,7 +9,7 @@ from netsim.analysis.answer.resource_limits import iter_calculated_crashes
 from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.demand.ranking import find_saturations
 

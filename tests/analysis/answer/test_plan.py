@@ -17,7 +17,7 @@ from netsim.analysis.experiment.effort import EFFORTS, Effort
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.run import open_run
 from netsim.report.presentation import build_run_view
 from netsim.simulation.runner import executor

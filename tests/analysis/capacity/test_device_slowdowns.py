@@ -9,7 +9,7 @@ from netsim.analysis.capacity.device_slowdowns import (
     explain_full_bond_links,
     explain_userland_proxy,
 )
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.report.messages import render
 from netsim.simulation.run import simulate

@@ -8,7 +8,7 @@ from netsim.analysis.capacity.trial import get_trial
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 
 pytestmark = pytest.mark.slow
 

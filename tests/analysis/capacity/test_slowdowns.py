@@ -14,7 +14,7 @@ from netsim.analysis.capacity.diagnosis import Diagnosis
 from netsim.analysis.capacity.root_cause import find_resource_behind_worst_check
 from netsim.analysis.capacity.trial import get_trial
 from netsim.analysis.experiment.evidence import Evidence
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.recommend.proposals import propose_together
 from netsim.report.html.network_map import NetworkMap
 from netsim.report.messages import render

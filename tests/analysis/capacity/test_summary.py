@@ -11,7 +11,7 @@ import netsim
 from netsim.analysis.answer import max_load
 from netsim.analysis.capacity.trial import get_trial
 from netsim.analysis.experiment import run_length
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.results.schema.summary import Summary
 from tests.analysis.experiments import decide, set_effort
 from tests.analysis.recommend.proposals import list_client_changes, relieve

@@ -7,7 +7,7 @@ import yaml
 
 from netsim.analysis.compare.alignment import align, find_renames, is_same_system
 from netsim.analysis.compare.matching import Renames
-from netsim.analysis.loading import load, loads
+from netsim.analysis.inputs.loading import load, loads
 
 SHOP = """netsim: 1
 nodes:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from tests.analysis.experiments import hold
 
 # A host-mode port allows one task on each of the four nodes. A task serves 50 req/s.

@@ -17,7 +17,7 @@ from netsim.analysis.experiment.replay import (
     read_overrides,
 )
 from netsim.analysis.experiment.run_length import RunLength, RunPeriod
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.results.schema.failure_matrix import FailureCase
 from netsim.scenario.assumed_values import replace_assumed_values
 from netsim.scenario.overrides import Overrides

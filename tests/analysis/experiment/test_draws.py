@@ -12,7 +12,7 @@ import pytest
 import yaml
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.demand.draws import (
     compute_collision_chance,

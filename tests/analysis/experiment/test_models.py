@@ -8,7 +8,7 @@ import pytest
 from netsim.analysis.capacity.trial import get_trial
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.demand.compute import compute_demand
 from netsim.results.records.run_record import WorkloadRecord

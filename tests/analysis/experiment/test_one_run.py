@@ -9,7 +9,7 @@ from netsim.analysis.experiment import short_runs
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.stopping import SHORT
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.stats.intervals import Estimate
 from netsim.network.build import build_model
 from netsim.results.thresholds.verdict import judge_estimate_against_threshold

@@ -8,7 +8,7 @@ import netsim
 from netsim.analysis.capacity.trial import Trial, get_trial
 from netsim.analysis.experiment.run_length import RunPeriod, limit_idle_time
 from netsim.analysis.experiment.slow_reactions import find_feedback_period_ps, list_rarely_failing
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.time_units import PS_PER_S
 from tests.analysis.experiments import decide
 

@@ -12,7 +12,7 @@ import netsim
 from netsim.analysis.experiment import runner, short_runs
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from tests.analysis.experiment.single_queue import (
     MEAN_LATENCY_S,

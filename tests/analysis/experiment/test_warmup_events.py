@@ -6,7 +6,7 @@ import pytest
 
 import netsim
 from netsim.analysis.experiment.case import Case
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.results.schema.failure_matrix import FailureCase

@@ -14,7 +14,7 @@ from netsim.analysis.capacity.trial import Trial
 from netsim.analysis.experiment.effort import EFFORTS
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.errors import Interrupted
 from netsim.network.build import build_model
 from netsim.results.schema.summary import Summary

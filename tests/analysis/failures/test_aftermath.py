@@ -9,7 +9,7 @@ import pytest
 import netsim
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.report.presentation.failure_matrix import describe_failure_matrix
 from netsim.results.impact.health_checks import list_unhealthy_services

@@ -7,7 +7,7 @@ from functools import cache
 import pytest
 
 from netsim.analysis.failures.by_service import list_rows_by_service
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.outcome import Outcome
 from tests.results.made_up import add_finding, make_model

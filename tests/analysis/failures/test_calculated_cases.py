@@ -14,7 +14,7 @@ from netsim.analysis.failures.cases import (
 from netsim.analysis.failures.resolving import find_same_case
 from netsim.analysis.failures.screening import Screener
 from netsim.analysis.failures.zero_failure import count_lossless_runs, count_zero_failure_runs
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.demand import compute_demand
 from netsim.network.model.entities import Model

@@ -9,7 +9,7 @@ import pytest
 
 from netsim.analysis.experiment.case import Case
 from netsim.analysis.failures.cases import list_cases, list_node_failures
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.simulation.run import simulate

@@ -8,7 +8,7 @@ from netsim.analysis.experiment.case import Case
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.failures.resolving import find_same_case
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.results.schema.failure_matrix import FailureCase
 
 pytestmark = pytest.mark.slow

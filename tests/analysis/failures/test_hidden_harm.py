@@ -8,7 +8,7 @@ import pytest
 
 import netsim
 from netsim.analysis.failures.cases import list_zone_failures
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.scenario.goals import Goals
 

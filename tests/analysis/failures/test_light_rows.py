@@ -17,7 +17,7 @@ from netsim.analysis.failures.matrix import FailureMatrix
 from netsim.analysis.failures.schedule import simulate_all_rows
 from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.failures.validity import list_doubts
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.results.schema.outcome import Outcome
 
 pytestmark = pytest.mark.slow

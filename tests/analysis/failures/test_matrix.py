@@ -9,7 +9,7 @@ from itertools import count
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.report.presentation.failure_matrix import list_senders_on_lost_nodes
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import Summary

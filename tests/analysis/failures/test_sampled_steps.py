@@ -7,7 +7,7 @@ import pytest
 from netsim.analysis.experiment.case import Case, Extent
 from netsim.analysis.experiment.step_sample import choose_step_sample
 from netsim.analysis.failures.cases import list_drains
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.results.schema.failure_matrix import FailureCase
 from netsim.results.schema.outcome import Outcome

@@ -11,7 +11,7 @@ import pytest
 import netsim
 from netsim.analysis.failures.cases import list_cases, list_drains, list_zone_failures
 from netsim.analysis.failures.screening import Prediction, Screener
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.demand import compute_demand
 from netsim.network.limits import check_limits

@@ -17,7 +17,7 @@ from netsim.analysis.failures.by_service import estimate_rescheduling_s
 from netsim.analysis.failures.cases import list_drains
 from netsim.analysis.failures.matrix import FailureMatrix
 from netsim.analysis.failures.series import CaseSeries
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.results.schema.availability import BudgetUse
 from netsim.results.schema.outcome import Outcome

@@ -12,7 +12,7 @@ from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.failures.alike import number_designs
 from netsim.analysis.failures.matrix import FailureMatrix
 from netsim.analysis.failures.schedule import simulate_all_rows
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.results.schema.summary import Summary
 from netsim.scenario.replace import replace_values
 

@@ -15,7 +15,7 @@ from netsim.analysis.goals.spares import NPlus
 from netsim.analysis.hardware.ladder import find_first
 from netsim.analysis.hardware.offers import offer_counts, offer_growth
 from netsim.analysis.hardware.search import HardwareSearch
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.messages import message
 from netsim.core.stats.queueing import compute_mean_slowdown
 from netsim.results.thresholds.verdict import build_condition_verdict

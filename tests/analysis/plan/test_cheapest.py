@@ -9,7 +9,7 @@ import pytest
 
 import netsim
 from netsim.analysis.hardware.catalog import MachineType, load_machine_types
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.errors import EngineError
 from netsim.report.html.plan_page import build_cost_vs_max_load_chart
 from netsim.report.text.plan import render_plan_text

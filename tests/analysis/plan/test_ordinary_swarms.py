@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.recommend.node_counts import add_nodes
 from netsim.api.plan import Plan
 from netsim.scenario.node_removal import choose_nodes_to_remove, remove_nodes

@@ -15,7 +15,7 @@ from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Event, Experiment
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.goals.spares import NPlus
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.plan import planner as planner_module
 from netsim.analysis.plan.forecast import Forecaster, _cap
 from netsim.analysis.plan.planner import CapacityPlanner, SearchOptions

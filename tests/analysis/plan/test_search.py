@@ -14,7 +14,7 @@ import pytest
 
 import netsim
 from netsim import SearchOptions
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.plan.result import PlanPoint, PlanSummary
 
 pytestmark = pytest.mark.slow

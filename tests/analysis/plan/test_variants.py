@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.recommend.node_counts import resize_group
 from netsim.network.build import build_model
 from netsim.network.model.problems import ModelError

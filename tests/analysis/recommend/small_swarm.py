@@ -13,7 +13,7 @@ import yaml
 from netsim.analysis.capacity.bottlenecks.base import BottleneckCandidate
 from netsim.analysis.capacity.diagnosis import Diagnosis
 from netsim.analysis.capacity.trial import Trial
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.recommend.change import ScenarioChange
 from netsim.analysis.recommend.proposals import propose_by_name
 from netsim.core.messages import message

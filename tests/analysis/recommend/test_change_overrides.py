@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from netsim.analysis.capacity.trial import Trial
-from netsim.analysis.loading import load, loads
+from netsim.analysis.inputs.loading import load, loads
 from netsim.analysis.recommend.change import propose_settings
 from netsim.analysis.recommend.proposals import PROPOSALS_BY_PLACE
 from netsim.analysis.recommend.proposals.updates import propose_smaller_batches

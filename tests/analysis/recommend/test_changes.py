@@ -12,7 +12,7 @@ import pytest
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.stopping import EVENT, PROBE, StoppingRule
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.recommend.change import (
     ScenarioChange,
     adapt_to_autoscalers,

@@ -8,7 +8,7 @@ import pytest
 
 import netsim
 from netsim.analysis.experiment.experiment import Experiment
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.recommend.change import propose_settings
 from netsim.analysis.recommend.search import ChangeSearch
 from netsim.core.messages import message

@@ -3,7 +3,7 @@
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 
 pytestmark = pytest.mark.slow
 

@@ -12,7 +12,7 @@ from netsim.analysis.capacity.search import LoadSearch
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import LOAD
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.recommend.gain import find_higher_max_load
 
 pytestmark = pytest.mark.slow

@@ -16,7 +16,7 @@ from netsim.analysis.capacity.bottlenecks.transfers import (
 from netsim.analysis.capacity.diagnosis import Diagnosis
 from netsim.analysis.capacity.root_cause import hides_overload, rank_bottleneck_candidates
 from netsim.analysis.capacity.trial import Trial
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.recommend.patch import describe_edits
 from netsim.analysis.recommend.proposals import propose_changes
 from netsim.network.build import build_model

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.recommend.proposals.client_settings import propose_dead_connection_detection
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.client_presets import list_client_presets, load_client_preset

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.results.schema.summary import Summary
 from tests.analysis.experiments import decide
 from tests.analysis.recommend.proposals import list_client_changes

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from netsim.analysis.loading import load
+from netsim.analysis.inputs.loading import load
 from netsim.analysis.recommend.proposals.network import propose_common_network
 from tests.analysis.recommend.small_swarm import (
     HOST_PORT,

@@ -11,8 +11,8 @@ import netsim
 from netsim.analysis.capacity.bottlenecks.packet_costs import find_costly_part
 from netsim.analysis.capacity.root_cause import rank_bottleneck_candidates
 from netsim.analysis.capacity.trial import Trial
-from netsim.analysis.host_calibration import HostCosts
-from netsim.analysis.loading import load, loads
+from netsim.analysis.inputs.host_calibration import HostCosts
+from netsim.analysis.inputs.loading import load, loads
 from netsim.network.build import build_model
 from netsim.network.limits.open_files import open_connections_per_task
 from netsim.report.messages import render

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from netsim.analysis.loading import load
+from netsim.analysis.inputs.loading import load
 from netsim.analysis.recommend.change import (
     ScenarioChange,
     change_node_count,

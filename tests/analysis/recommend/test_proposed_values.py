@@ -8,7 +8,7 @@ from __future__ import annotations
 import pytest
 import yaml
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.recommend.change import keep_managers_odd, propose_larger_machine
 from tests.analysis.recommend import proposals
 from tests.analysis.recommend.small_swarm import (

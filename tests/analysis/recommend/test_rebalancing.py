@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.recommend.rebalancing import list_rebalancing_notes
 from netsim.report.messages import render
 from netsim.scenario.schema.root import Scenario

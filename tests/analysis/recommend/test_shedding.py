@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from netsim.analysis.capacity.diagnosis import Diagnosis
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.recommend.proposals import propose_changes
 from netsim.results.impact.causes import measure_causes
 from tests.helpers import simulate_with_log

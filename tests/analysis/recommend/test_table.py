@@ -9,7 +9,7 @@ from typing import get_args
 import pytest
 import yaml
 
-from netsim.analysis.loading import load
+from netsim.analysis.inputs.loading import load
 from netsim.analysis.recommend.catalog import load_change_catalog
 from netsim.analysis.recommend.change import ScenarioChange
 from netsim.analysis.recommend.proposals import PROPOSALS_BY_DIAGNOSIS, PROPOSALS_BY_PLACE

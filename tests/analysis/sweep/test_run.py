@@ -14,7 +14,7 @@ from unittest.mock import Mock
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.sweep.result import SweepPoint
 from netsim.analysis.sweep.sensitivity import Sensitivity
 from netsim.analysis.sweep.worker import (

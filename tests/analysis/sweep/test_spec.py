@@ -9,7 +9,7 @@ import jsonschema
 import pytest
 import yaml
 
-from netsim.analysis.loading import load
+from netsim.analysis.inputs.loading import load
 from netsim.analysis.sweep.json_schema import build_sweep_schema
 from netsim.analysis.sweep.result import expand_variant
 from netsim.analysis.sweep.spec import apply_point, read_sweep_file

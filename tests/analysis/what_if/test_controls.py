@@ -9,7 +9,7 @@ from unittest.mock import Mock
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.what_if.changes import InvalidChangeError, build_overrides, edit_files
 from netsim.analysis.what_if.controls import list_controls
 from netsim.analysis.what_if.stages import Action, add_what_if_fault_or_operation

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.what_if.stages import choose_preview_period, simulate_preview
 from netsim.simulation.runner.models import ModelCache
 

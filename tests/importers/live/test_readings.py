@@ -9,7 +9,7 @@ import pytest
 from docker.errors import APIError
 from requests.exceptions import JSONDecodeError
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.importers.live import docker_client
 from netsim.importers.live.api_models import ContainerStatsSample, RecordedContainer
 from netsim.importers.stack.importer import import_stack

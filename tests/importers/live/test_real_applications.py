@@ -10,7 +10,7 @@ from functools import partial
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.run import run
 from netsim.analysis.verify import verify
 from netsim.importers.live.importer import import_swarm

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from netsim import run
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.importers.live.api_models import (
     ContainerStatsSample,
     RecordedContainer,

@@ -16,7 +16,7 @@ import pytest
 import yaml
 
 import netsim
-from netsim.analysis.measured_fit import remove_client_latency
+from netsim.analysis.inputs.measured_fit import remove_client_latency
 from netsim.cli.main import main
 from netsim.importers.live.waits import ResponseTimes
 from netsim.importers.logs.formats import LogReadError

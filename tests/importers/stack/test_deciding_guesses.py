@@ -6,7 +6,7 @@ import pytest
 
 import netsim
 from netsim.analysis.answer.defaults.signs import find_calls_to_lost_caches
-from netsim.analysis.loading import load
+from netsim.analysis.inputs.loading import load
 from netsim.network.build import build_model
 from netsim.results.findings import collect_findings
 from netsim.scenario.overrides import Overrides

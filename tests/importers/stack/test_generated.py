@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from netsim.analysis.loading import load
+from netsim.analysis.inputs.loading import load
 from netsim.network.build import build_model
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.programs import identify_endpoint, identify_program, load_program_files

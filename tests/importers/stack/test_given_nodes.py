@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from netsim.analysis.experiment.replay import describe_command
-from netsim.analysis.loading import load
+from netsim.analysis.inputs.loading import load
 from netsim.importers.stack.importer import import_parsed_stack
 from netsim.scenario.cluster_options import ClusterOptionError, ClusterOptions
 from netsim.scenario.overrides import Overrides

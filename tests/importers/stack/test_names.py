@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.analysis.loading import load
+from netsim.analysis.inputs.loading import load
 from netsim.scenario.overrides import Overrides
 from tests.importers.stack.helpers import constrain, list_edges, write_services
 

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from netsim.analysis.loading import load
+from netsim.analysis.inputs.loading import load
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.needs import NeedFinder
 from netsim.network.build import build_model

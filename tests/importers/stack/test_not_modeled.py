@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.cli.main import main
 from netsim.core.data_files import load_data_table
 from netsim.importers.stack.loader import parse_stack

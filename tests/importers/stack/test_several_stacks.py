@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.importers.stack.call_graph import infer_calls
 from netsim.importers.stack.several_stacks import combine_stacks
 from netsim.scenario.problems import ScenarioError

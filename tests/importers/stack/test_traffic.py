@@ -8,7 +8,7 @@ import pytest
 
 import netsim
 from netsim.analysis.compare.alignment import _align_assumed_clients
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.importers.stack.call_graph import infer_calls
 from netsim.importers.stack.entry_points import build_call_tree
 from netsim.scenario.findings import FINDING_REFUSED_BY_DOCKER

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 import zstandard
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.importers.traces.files import TraceFile, is_trace_file
 from netsim.scenario.problems import ScenarioError
 from tests.importers.traces.helpers import RECORDINGS, import_files

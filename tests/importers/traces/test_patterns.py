@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.importers.stack.importer import ImportedStack, import_stack
 from netsim.importers.traces.requests import Endpoint
 from netsim.importers.traces.routes import RouteInference, normalize_route_template

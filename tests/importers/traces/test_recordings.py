@@ -7,7 +7,7 @@ import math
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.scenario.calls import list_route_handlers
 from tests.importers.traces.helpers import count_calls, get_route, import_recording
 

@@ -1,6 +1,6 @@
 """Helpers for the tests of the limit rules."""
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.limits import Limit, check_limits
 from netsim.network.model.entities import Model

@@ -2,7 +2,7 @@
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.model.problems import ModelError
 from tests.network.limits.helpers import SHOP, find_limit, find_limits, model_of, usage

@@ -3,7 +3,7 @@
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.limits import check_limits
 from netsim.network.limits.connections import estimate_connection_usage
 from tests.network.limits.helpers import find_limit, find_limits, model_of, usage

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from netsim.analysis.loading import load
+from netsim.analysis.inputs.loading import load
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
 from netsim.scenario.overrides import Overrides

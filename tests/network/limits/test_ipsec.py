@@ -3,7 +3,7 @@
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.demand import compute_demand
 from netsim.scenario.load_factor import scale_scenario_load

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.limits.max_connections import find_connection_cap
 from tests.network.limits.helpers import find_limit, find_limits, usage

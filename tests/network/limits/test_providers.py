@@ -3,7 +3,7 @@
 import pytest
 
 from netsim.analysis.hardware.catalog import MachineType
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.path.routes import build_link_specs_by_resource_name
 from netsim.scenario.schema.nodes import NodeGroup
 from tests.helpers import simulate_with_log

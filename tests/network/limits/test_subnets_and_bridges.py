@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import ModelError, build_model
 from netsim.network.model.required_ports import list_required_ports
 from tests.network.limits.helpers import find_limit, find_limits, model_of, usage

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.linux.cpu_speed import (
     STAGES_WITHOUT_CPU_TIME,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import FIRST_DYNAMIC_PORT, LAST_DYNAMIC_PORT, build_model
 from netsim.network.model.entities import Model
 from netsim.network.model.problems import ModelError

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.model.batches import place_batch
 from netsim.network.model.ranking import TaskPlacementRanker

@@ -6,7 +6,7 @@ from contextlib import nullcontext
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.model.bridge_mtus import list_oversize_bridges
 from netsim.network.model.mtu_checks import (

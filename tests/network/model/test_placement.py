@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model, reuse_model
 from netsim.network.model.deployments import get_deployments
 from netsim.simulation.run import simulate

@@ -7,7 +7,7 @@ from unittest import mock
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.model import placement
 from netsim.network.model.batches import place_batch
 from netsim.network.model.cpu_load import CpuLoad, estimate_cpu_shares

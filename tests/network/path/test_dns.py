@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from netsim.network.path.dns import compute_dns_lookup_cost, load_dns_constants, plan_dns_lookup

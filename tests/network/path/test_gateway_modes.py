@@ -6,7 +6,7 @@ from functools import cache
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.drivers.bridge import GATEWAY_MODE_OPTION, MASQUERADE_OPTION
 from netsim.network.model.entities import Model

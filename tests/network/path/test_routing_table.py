@@ -8,7 +8,7 @@ from __future__ import annotations
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.path.blockages import list_traffic_blockages
 from netsim.network.path.obstacles import Obstacle, Rule

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.path.reachability import determine_how_target_is_reached
 from netsim.network.path.routes import build_reply_packet_path, build_request_packet_path

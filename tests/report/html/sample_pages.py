@@ -8,7 +8,7 @@ from pathlib import Path
 import netsim
 from benchmarks.realistic_swarms import generate_yaml
 from netsim.analysis.compare.diff import compare_results
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.report.html.compare_page import render_comparison
 from netsim.report.html.plan_page import render_plan
 from netsim.report.html.run_page import render_run

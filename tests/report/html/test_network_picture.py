@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.report.html.run_page import render_run
 from netsim.results.schema.network import NetworkMetrics
 from tests.network_limits import simulate_limit

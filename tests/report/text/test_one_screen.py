@@ -7,7 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from netsim.analysis.capacity.assumption_ranges import describe_guesses
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.cause import Cause
 from netsim.core.messages import message
 from netsim.report.presentation import build_run_view

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from netsim.analysis.loading import load
+from netsim.analysis.inputs.loading import load
 from netsim.network.build import build_model
 from netsim.scenario import ScenarioError
 from tests.helpers import skip_on_windows

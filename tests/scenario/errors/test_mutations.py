@@ -6,7 +6,7 @@ import random
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.scenario import ScenarioError
 from tests.scenario.helpers import (
     SHIPPED_SCENARIOS,

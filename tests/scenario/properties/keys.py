@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 import yaml
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.scenario import Scenario
 from netsim.scenario.problems import PathTuple, format_key_path

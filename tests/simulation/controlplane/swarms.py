@@ -10,7 +10,7 @@ from unittest.mock import patch
 
 import numpy as np
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model

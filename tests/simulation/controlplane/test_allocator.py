@@ -9,7 +9,7 @@ import pytest
 from hypothesis import Phase, example, given, settings
 from hypothesis import strategies as st
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.drivers.ipam import int_to_address

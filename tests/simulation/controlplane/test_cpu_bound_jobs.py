@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.schema.services import ServiceSpec
 from netsim.simulation.controlplane.agents.cpu_bound_tasks import CpuBoundThreadScheduler

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario import ScenarioError
 from netsim.simulation.controlplane.faults.power import NodePower

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from tests.helpers import load_scenario_text

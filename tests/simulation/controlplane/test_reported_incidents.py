@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
 from tests.simulation.controlplane.messages import assert_contains_message

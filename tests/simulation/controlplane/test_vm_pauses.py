@@ -7,7 +7,7 @@ from collections import Counter
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.time_units import PS_PER_S
 from tests.simulation.controlplane.swarms import simulate_runs, swarm_from_yaml
 

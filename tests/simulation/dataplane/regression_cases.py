@@ -19,7 +19,7 @@ from pathlib import Path
 import numpy as np
 import yaml
 
-from netsim.analysis.loading import load
+from netsim.analysis.inputs.loading import load
 from netsim.core.units import parse_duration
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RequestOutcome, RunRecord
 from netsim.scenario.schema.root import Scenario

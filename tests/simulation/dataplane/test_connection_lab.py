@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 import netsim
-from netsim.analysis.loading import load, loads
+from netsim.analysis.inputs.loading import load, loads
 from netsim.core.cause import CauseCode
 from netsim.network.build import build_model
 from netsim.network.limits.connections import (

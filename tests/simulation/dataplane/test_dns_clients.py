@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.results.records.run_record import RequestOutcome
 from tests.helpers import SECOND_PS, simulate_with_log
 

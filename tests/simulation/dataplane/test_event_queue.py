@@ -9,7 +9,7 @@ import numpy as np
 import numpy.typing as npt
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.jit.compiled import entry_point
 from netsim.network.build import build_model
 from netsim.simulation.dataplane.driver.memory import DataPlaneMemory

@@ -52,7 +52,7 @@ from netsim.simulation.dataplane.handlers.engine.registry import Event, event
 def mark_time(run, factor: int, offset: int) -> None:
     run.settings.max_call_depth = factor * run.now_ps + offset
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.simulation.dataplane.engine import DataPlane, create_interpreter
 from netsim.simulation.dataplane.handlers.engine.primitives import schedule_event

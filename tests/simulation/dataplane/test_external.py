@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.demand import compute_demand
 from netsim.results.records.run_record import RequestOutcome

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.model.swarm_constants import load_swarm_constants

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from tests.helpers import simulate_with_log
 
 SCENARIO = """netsim: 1

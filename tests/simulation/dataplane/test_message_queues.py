@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.results.schema.place import Place

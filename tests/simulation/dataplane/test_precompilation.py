@@ -14,7 +14,7 @@ from unittest import mock
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core import process_pool
 from netsim.core.cache_dir import (
     explain_unusable_cache_dir,

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from netsim.analysis.loading import load, loads
+from netsim.analysis.inputs.loading import load, loads
 from netsim.core.errors import EngineError
 from netsim.network.build import build_model
 from netsim.network.linux.conntrack.layout import SERVER_NAMESPACE_INDEX, namespace_at

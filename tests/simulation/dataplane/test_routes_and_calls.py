@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.results.records.run_record import RunRecord
 from netsim.scenario.fan_out import get_endpoint_fan_out
 from netsim.scenario.problems import ScenarioError

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
 from netsim.results.impact.sessions import find_peak_reconnects_per_s

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.run import simulate

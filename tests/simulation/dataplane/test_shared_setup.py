@@ -2,7 +2,7 @@
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from netsim.simulation.dataplane.setup.client import SimulatedClient

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.importers.logs.traffic import describe_sizes
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.distributions import SizeForm

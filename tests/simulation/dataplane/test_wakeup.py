@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 import netsim
-from netsim.analysis.loading import load, loads
+from netsim.analysis.inputs.loading import load, loads
 from netsim.network.build import build_model
 from tests.helpers import REPO_ROOT, simulate_data_plane
 

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.jit.interpreted import Interpreter
 from netsim.network.build import build_model
 from netsim.simulation.dataplane.driver.memory import DataPlaneMemory

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.scenario.schema.root import Scenario
 
 

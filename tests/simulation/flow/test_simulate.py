@@ -8,7 +8,7 @@ from typing import NamedTuple
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.flow import simulate as flow_engine

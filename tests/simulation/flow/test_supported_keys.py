@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.simulation.flow.supported_keys import find_unsupported_scenario_setting
 
 BULK_ONLY = """netsim: 1

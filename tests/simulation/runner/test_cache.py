@@ -18,7 +18,7 @@ import netsim
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core import build_id
 from netsim.core.packing import pack, unpack
 from netsim.network.drivers.overlay import OverlayDriver

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from netsim.analysis.loading import load
+from netsim.analysis.inputs.loading import load
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.runner.cache import RunCache
 from netsim.simulation.runner.fingerprint import hash_scenario

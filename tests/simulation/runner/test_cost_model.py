@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
 from netsim.simulation.dataplane.setup.builder import TableBuilder

@@ -20,7 +20,7 @@ import netsim
 from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import open_runner
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.errors import WorkerDiedError
 from netsim.core.process_pool import ProcessPool
 from netsim.simulation.runner.executor import Executor
@@ -67,7 +67,7 @@ def test_result_does_not_depend_on_number_of_jobs(
 
 UNGUARDED_SCRIPT = f"""
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.simulation.runner import executor
 
 executor.MAX_LOCAL_S, pools = 0, []

@@ -9,7 +9,7 @@ from itertools import count
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.runner import run as runner
 from tests.helpers import SECOND_PS

@@ -16,7 +16,7 @@ import re
 from pathlib import Path
 from typing import NamedTuple
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from validation.swarm_lab.sequences.generate import Json

@@ -6,7 +6,7 @@ import argparse
 import json
 from pathlib import Path
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.results.schema.outcome import Outcome
 from netsim.simulation.controlplane.reporting.outcomes import evaluate_recovery_outcomes

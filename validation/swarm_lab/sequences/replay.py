@@ -14,7 +14,7 @@ from itertools import pairwise
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.grouping import group_by_key
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model

@@ -28,7 +28,7 @@ from netsim.analysis.experiment.models import (
     describe_invalid_scenario,
 )
 from netsim.analysis.experiment.runner import Execution
-from netsim.analysis.loading import InputFiles, load
+from netsim.analysis.inputs.loading import InputFiles, load
 from netsim.analysis.paired import (
     build_load_profile,
     estimate_max_load_ratio,

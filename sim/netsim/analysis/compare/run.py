@@ -32,7 +32,7 @@ from netsim.analysis.compare.row_diff import (
 from netsim.analysis.compare.run_options import RunOptions
 from netsim.analysis.compare.side import Side
 from netsim.analysis.experiment.replay import read_overrides
-from netsim.analysis.loading import InputFiles, list_input_files, load
+from netsim.analysis.inputs.loading import InputFiles, list_input_files, load
 from netsim.analysis.run import open_run
 from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL
 from netsim.core.errors import EngineError, Interrupted, ResultError

@@ -29,7 +29,7 @@ from netsim.analysis.fix.result import (
     ManualStep,
 )
 from netsim.analysis.goals.spares import list_redundancy_caveats
-from netsim.analysis.loading import InputFiles, list_input_files, load
+from netsim.analysis.inputs.loading import InputFiles, list_input_files, load
 from netsim.analysis.progress import ProgressCallbacks
 from netsim.analysis.recommend.patch import Patcher
 from netsim.analysis.result_base import get_hostnames, require_known_name

@@ -19,7 +19,7 @@ from netsim.analysis.experiment.rates import has_only_users_without_think_time
 from netsim.analysis.experiment.runner import Execution, Runner, open_runner
 from netsim.analysis.goals.spares import NPlus, list_redundancy_caveats, must_survive_spine
 from netsim.analysis.hardware.catalog import MachineType, load_machine_types
-from netsim.analysis.loading import InputFiles, load
+from netsim.analysis.inputs.loading import InputFiles, load
 from netsim.analysis.plan.forecast import DEFAULT_MONTHS, MAX_MONTHS, Forecaster
 from netsim.analysis.plan.nodes import GroupSizer, require_lasting_thresholds
 from netsim.analysis.plan.order import find_price_source

@@ -13,7 +13,7 @@ from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.analysis.recommend.change import ScenarioChange
 from netsim.core.file_patch import FilePatch, decode_exactly
 from netsim.core.yaml_edit import YamlEditError, parse_spans, set_value
@@ -202,7 +202,7 @@ class Patcher:
 
         imported = import_stack(*self._original.input_files, nodes=self._overrides.nodes)
         if any(each.code == FINDING_DROPPED_INPUT for each in self._original.findings):
-            from netsim.analysis.guessed_calls import remove_invalid_calls
+            from netsim.analysis.inputs.guessed_calls import remove_invalid_calls
 
             remove_invalid_calls(imported, loads)
         return imported.to_plain_yaml(imported.stack.folder)

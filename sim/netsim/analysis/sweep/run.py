@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 from netsim.analysis.experiment.models import describe_invalid_scenario
 from netsim.analysis.experiment.runner import Execution, open_executor
-from netsim.analysis.loading import load
+from netsim.analysis.inputs.loading import load
 from netsim.analysis.progress import ProgressCallbacks
 from netsim.analysis.sweep.answer import find_answer
 from netsim.analysis.sweep.axes import drop_duplicate_points, get_axis_values_at

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import NamedTuple
 
-from netsim.analysis.loading import InputFiles, load
+from netsim.analysis.inputs.loading import InputFiles, load
 from netsim.analysis.recommend.change import join_changes
 from netsim.analysis.recommend.patch import Patcher, convert_overrides_to_changes
 from netsim.analysis.what_if.controls import Control, find_total_rps, list_controls

@@ -11,7 +11,7 @@ from netsim.analysis.experiment.experiment import Experiment, override_duration,
 from netsim.analysis.experiment.replay import build_event_overrides
 from netsim.analysis.experiment.run_length import RunPeriod, fit_period
 from netsim.analysis.experiment.runner import Execution, open_runner
-from netsim.analysis.loading import InputFiles, load
+from netsim.analysis.inputs.loading import InputFiles, load
 from netsim.analysis.run import run, summarize_evidence
 from netsim.analysis.what_if.changes import InvalidChangeError
 from netsim.core.time_units import PS_PER_S

@@ -14,7 +14,7 @@ from typing import Annotated, Self
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
-from netsim.analysis.loading import InputFiles, load
+from netsim.analysis.inputs.loading import InputFiles, load
 from netsim.analysis.what_if.changes import InvalidChangeError, build_overrides
 from netsim.analysis.what_if.controls import (
     MAX_LOAD_FACTOR,

@@ -16,7 +16,7 @@ from typing import NamedTuple, TypeVar
 
 import simpy
 
-from netsim.analysis.loading import InputFiles, load
+from netsim.analysis.inputs.loading import InputFiles, load
 from netsim.analysis.run import summarize_single_run
 from netsim.api.result import Result
 from netsim.api.simulation.actions import FaultAndOperationMethods

@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any, Literal, NamedTuple
 
 from netsim.analysis.experiment.runner import Execution
-from netsim.analysis.loading import load
+from netsim.analysis.inputs.loading import load
 from netsim.analysis.plan.planner import SearchOptions
 from netsim.analysis.plan.result import PlanQuestion
 from netsim.analysis.plan.search import plan

@@ -17,7 +17,7 @@ from netsim.report.text.layout import format_section
 from netsim.report.text.page import FormattedTable, format_command_output, format_notes
 
 if TYPE_CHECKING:
-    from netsim.analysis.host_calibration import CalibratedRow, HostCalibration
+    from netsim.analysis.inputs.host_calibration import CalibratedRow, HostCalibration
 
 INSTRUCTIONS = """Measure two idle machines of the same kind on the same switch.
 

@@ -66,7 +66,7 @@ load: {users: {from: outside, to: "web:80", rate: {constant: 150/s}}}
 #: Plug-ins are discovered at start-up, so all cases run in one subprocess.
 RUNNER_SCRIPT = """
 import json, sys, netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 text, cases = json.load(sys.stdin)
 results = [netsim.run(loads(text.replace("NAME", name)), engine=engine) for name, engine in cases]
 print(json.dumps([result.to_dict() for result in results]))

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.simulation.controlplane.gossip.table_packets import fill_packets
 from netsim.simulation.controlplane.simulate import build_control_plane

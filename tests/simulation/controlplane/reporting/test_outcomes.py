@@ -8,7 +8,7 @@ from __future__ import annotations
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.results.records.run_record import RecoveryOutcome
 from tests.simulation.controlplane.messages import assert_contains_message
 from tests.simulation.controlplane.swarms import simulate_runs

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.errors import InternalError
 from netsim.core.jit.compiled import entry_point
 from netsim.core.time_units import PS_PER_S

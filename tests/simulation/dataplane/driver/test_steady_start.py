@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.limits.alignment import check_round_robin_alignment
 from netsim.results.records.run_record import RunRecord

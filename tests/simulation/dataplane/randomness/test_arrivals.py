@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 import pytest
 
 import netsim
-from netsim.analysis.loading import loads
+from netsim.analysis.inputs.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.scenario.schema.load import ArrivalRate
 from netsim.simulation.dataplane.randomness.arrival_process import (

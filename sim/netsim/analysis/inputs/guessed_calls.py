@@ -19,7 +19,7 @@ _FILE = "<import>"
 def remove_invalid_calls(imported: ImportedStack, load: Callable[..., object]) -> bool:
     """Change an import until none of its calls is invalid, and return whether one was.
 
-    `load` is `netsim.analysis.loading.loads`.
+    `load` is `netsim.analysis.inputs.loading.loads`.
     """
     source = imported.stack.files[0]
     files = [*imported.stack.files, *imported.env_files]

@@ -32,8 +32,8 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.run_length import RunPeriod, estimate_settling_ps
 from netsim.analysis.experiment.runner import Execution, open_runner
 from netsim.analysis.experiment.stopping import StoppingRule
-from netsim.analysis.loading import load, loads
-from netsim.analysis.measured_fit import choose_duration_ps
+from netsim.analysis.inputs.loading import load, loads
+from netsim.analysis.inputs.measured_fit import choose_duration_ps
 from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.data_files import extract_data_table_values, load_data_table
 from netsim.core.grouping import group_by_key

@@ -70,7 +70,7 @@ def load(path: InputFiles, overrides: Mapping[str, object] | Overrides | None = 
     if not has_measured_limits(scenario):
         return scenario
     # Imported here because other scenarios are loaded without simulating them.
-    from netsim.analysis.measured_fit import fit_to_measurements
+    from netsim.analysis.inputs.measured_fit import fit_to_measurements
 
     options = Overrides.coerce(overrides)
     try:
@@ -109,7 +109,7 @@ def load_as_written(
 def _load_stack_files(arguments: list[str], files: list[str], overrides: Overrides) -> Scenario:
     """Import stack files, and load their scenario. `files` are the `arguments` without names."""
     # Imported here because plain scenarios should not pay for importing them.
-    from netsim.analysis.guessed_calls import remove_invalid_calls
+    from netsim.analysis.inputs.guessed_calls import remove_invalid_calls
     from netsim.importers.stack.importer import import_stack
 
     imported = import_stack(*arguments, nodes=overrides.nodes)

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from netsim.analysis.experiment.experiment import Experiment
-from netsim.analysis.loading import loads
-from netsim.analysis.measured_fit import (
+from netsim.analysis.inputs.loading import loads
+from netsim.analysis.inputs.measured_fit import (
     choose_duration_ps,
     fit_to_measurements,
     remove_client_latency,
