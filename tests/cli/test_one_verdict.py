@@ -38,6 +38,12 @@ STACK = {
 }
 SWARM = "--nodes 2x2 --load 20/s --set duration=2s"
 EXIT_CODES = {"fails": 99, "prevents_pass": 98, "none": 0}
+NGINX_CONF = "server { listen 80; location / { proxy_pass http://localhost:8000; } }"
+NGINX = {
+    "image": "nginx:1.27",
+    "ports": ["80:80"],
+    "volumes": ["./nginx.conf:/etc/nginx/conf.d/default.conf"],
+}
 LISTENS = {"web.command": "uvicorn shop:app --host 0.0.0.0 --port 8000"}
 
 
@@ -69,6 +75,9 @@ CASES = {
     ),
     "healthcheck-invalid": Case("fails", checks(["curl", "localhost:8000"])),
     "loopback-only": Case("fails", {"web.command": "uvicorn shop:app"}),
+    "loopback-upstream": Case(
+        "fails", {"proxy": NGINX, "web.ports": None, "web.network_mode": "service:proxy"}
+    ),
     "wrong-port": Case(
         "fails",
         LISTENS | {"web.ports": ["80:9000"]},
@@ -99,8 +108,8 @@ CASES = {
     "unreplicated-data": Case("prevents_pass", {"db.deploy.replicas": 3}, "services.db.replicas=3"),
     "dropped-input": Case("prevents_pass", {"web.deploy.resources.limits.cpus": "${UNSET}"}),
 }
-#: These need several stacks, or a proxy's own file, and have tests of their own.
-TESTED_ELSEWHERE = {"shared-name", "loopback-upstream"}
+#: This needs several stacks, and has a test of its own.
+TESTED_ELSEWHERE = {"shared-name"}
 SOURCES = [(code, "file") for code in CASES]
 SOURCES += [(code, "set") for code, case in CASES.items() if case.option]
 
@@ -116,6 +125,7 @@ def write_stack(edits, name="stack.yml"):
         if value is None:
             del owner[key]
     Path(name).write_text(yaml.safe_dump(stack))
+    Path("nginx.conf").write_text(NGINX_CONF)
 
 
 def prepare(code, source):
@@ -186,6 +196,16 @@ def test_other_commands_agree(code, source, command):
         word = {98: "INCONCLUSIVE", 99: "FAIL"}[expected]
         assert result.exit_code == expected
         assert any(line.startswith(word) for line in result.stdout.splitlines())
+
+
+@pytest.mark.parametrize(
+    "question", ["", "--n-plus 1", "--min-nodes node", "--max-load users", "--growth 5%/month"]
+)
+@pytest.mark.parametrize("code", ["stack-rejected", "loopback-only"])
+def test_plan_fails_without_a_run_if_no_hardware_can_help(code, question):
+    plan = invoke_json(f"plan {prepare(code, 'file')} {question}")
+
+    assert (plan["status"], plan["manifest"]["runs"]) == ("fail", 0)
 
 
 HOST_PORT = {"target": 8000, "published": 80, "mode": "host"}

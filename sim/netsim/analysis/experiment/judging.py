@@ -21,6 +21,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
 from netsim.network.limits import check_limits
 from netsim.network.model.entities import Model
+from netsim.results.findings import collect_findings
 from netsim.results.metrics.run_metrics import RunMetrics, compute_run_metrics
 from netsim.results.metrics.samples import collect_per_run_values_by_metric
 from netsim.results.records.latency import measure_max_latency_ps
@@ -30,6 +31,7 @@ from netsim.results.schema.summary import Summary
 from netsim.results.schema.thresholds import Status, ThresholdResult, combine_statuses
 from netsim.results.thresholds.baseline import BaselineAndCurrentSamples
 from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
+from netsim.results.thresholds.findings import judge_findings
 from netsim.results.thresholds.judge import judge, judge_max_load, judge_recovery, select_reported
 from netsim.results.thresholds.verdict import build_condition_verdict, build_verdict
 from netsim.scenario.key_paths import parse_key_path
@@ -257,6 +259,17 @@ def reject(
         "feasibility", "feasible", message("implicit.feasible"), reason, status
     )
     return Evidence(experiment, [check], obstacles=obstacles)
+
+
+def check_input(experiment: Experiment) -> Evidence | None:
+    """Return failing evidence if an error in the files fails every run, on any hardware."""
+    try:
+        findings = collect_findings(build_model(experiment.loaded, audit=True))
+    except ScenarioError:  # Without placed tasks, the effects of the findings are not known.
+        return None
+    errors = [each for each in findings if each.stops_deployment or each.stops_service]
+    checks = [each for each in judge_findings(errors) if each.status == "fail"]
+    return Evidence(experiment, checks) if checks else None
 
 
 def check_deployment(experiment: Experiment) -> Evidence | None:

@@ -21,7 +21,7 @@ from netsim.analysis.capacity.root_cause import explain_limit, find_root_cause
 from netsim.analysis.capacity.search import LoadSearch
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
-from netsim.analysis.experiment.judging import check_deployment
+from netsim.analysis.experiment.judging import check_deployment, check_input
 from netsim.analysis.experiment.rates import compute_load_rps
 from netsim.analysis.experiment.replay import describe_command
 from netsim.analysis.experiment.stopping import LOAD, PROBE
@@ -93,6 +93,10 @@ class Purchaser:
             current_monthly_cost=measure_monthly_cost(self.today.system),
             assumed=tuple(format_key_path(each.path) for each in self.today.system.assumptions),
         )
+        if broken := check_input(self.today):
+            self.planner.status = "fail"
+            self._update(limit=broken.reason)
+            return
         with_goals = self._prepare_search(self.load, has_goals=True)
         self._publish(with_goals, with_goals.calculate(), "calculated")
         has_goals = bool(self.goals.list_thresholds()) or has_matrix_thresholds(self.today.system)

@@ -14,6 +14,7 @@ from datetime import date
 from netsim.analysis.capacity.search import TOLERANCE
 from netsim.analysis.experiment.effort import EFFORTS, SEARCH_EFFORT
 from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.judging import check_input
 from netsim.analysis.experiment.models import own_invalid_variants
 from netsim.analysis.experiment.rates import has_only_users_without_think_time
 from netsim.analysis.experiment.runner import Execution, Runner, open_runner
@@ -260,7 +261,10 @@ def _run_search(
     answer: _Answer,
 ) -> None:
     """Run the search that the question asks for, and fill in `answer` as it proceeds."""
-    if (group := _get_resized_group(question)) is not None:
+    if broken := check_input(base):
+        planner.record(None, [broken])
+        planner.status, planner.limiting_point = "fail", planner.evaluated_points[0]
+    elif (group := _get_resized_group(question)) is not None:
         require_lasting_thresholds(base.system, group)
         sizer = answer.sizer = GroupSizer(planner, base, group)
         try:
