@@ -214,6 +214,7 @@ stack:
     fix: Attach both services to the same overlay network.
   no-replicas:
     title: Service has no replicas
+    short: "{} cannot serve for lack of replicas"
     verdict_effect: fails
     needs_requests: true
     quotes_repeats: true

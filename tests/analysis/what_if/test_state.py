@@ -79,6 +79,11 @@ COMPOSE_FIELDS = [
     {"services.db.resources.limits.cpus": "0.5"},
     {"services.db.replicas": "3"},
     {"services.web.replicas": "1"},
+    {"services.db.replicas": "0"},
+    {"services.cache.replicas": "0"},
+    {"services.web.replicas": "0"},
+    {"services.proxy.replicas": "0"},
+    {"services.orders.replicas": "0"},
     {"services.db.update_config.order": "start-first"},
     {"services.web.update_config.order": "start-first", "services.web.ports": "host"},
     {"networks.back.encrypted": "true"},
@@ -91,7 +96,8 @@ COMPOSE_FIELDS = [
 def test_stack_with_the_diff_has_the_findings_and_verdict_of_the_page(
     typed: dict[str, str], tmp_path: Path
 ) -> None:
-    file = Path(shutil.copy(Path(__file__).with_name("one-app.yml"), tmp_path))
+    name = "two-apps.yml" if min(typed).split(".")[1] in ("proxy", "orders") else "one-app.yml"
+    file = Path(shutil.copy(Path(__file__).with_name(name), tmp_path))
     address, overrides = ask(file, {"typed": typed})
     expected = summarize(file, overrides)
 
@@ -102,18 +108,20 @@ def test_stack_with_the_diff_has_the_findings_and_verdict_of_the_page(
     assert summarize(file, Overrides()) == expected
     assert ask(file, address)[1] == Overrides()
     if shutil.which("docker"):
-        subprocess.run(["docker", "stack", "config", "-c", file], check=True, capture_output=True)
+        client = ["docker", "--host", f"unix://{tmp_path}/none"]  # It needs no daemon.
+        subprocess.run([*client, "stack", "config", "-c", file], check=True, capture_output=True)
 
 
 def summarize(file: Path, overrides: Overrides) -> tuple:
     """Return the fields, findings and verdict, with what a stack file cannot say."""
-    cpu_times = {f"services.{name}.work.cpu": "2ms" for name in ("web", "db", "cache")}
+    cpu_times = {f"services.{name}.work.cpu": "2ms" for name in netsim.load(file).services}
     known = Overrides(cpu_times, load_rps=10, nodes="3x4")
     scenario = netsim.load(file, known.merge(overrides))
     result = netsim.run(scenario, runs=1, effort="verdict")
     given = {path: x.text for path, x in list_controls(scenario).items() if not x.is_assumed}
-    if not scenario.services["web"].enabled_healthcheck:
-        del given["services.web.healthcheck.start_period"]
+    for name, service in scenario.services.items():
+        if not service.enabled_healthcheck:
+            given.pop(f"services.{name}.healthcheck.start_period", None)
     return given, sorted(each.code for each in result.findings), result.status
 
 

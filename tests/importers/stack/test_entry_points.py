@@ -93,7 +93,7 @@ def test_worker_with_a_web_name_serves_users_only_if_it_is_exposed() -> None:
     assert list_entries(stack) == "shop worker-api"
 
 
-def test_requests_reach_only_running_services_on_a_common_network() -> None:
+def test_requests_reach_only_lasting_services_on_a_common_network() -> None:
     stack = parse_services(
         "web: {image: a, ports: ['80:80'], environment: "
         "[A_HOST=orders, B_HOST=stopped, C_HOST=waiting, D_HOST=seed, E_HOST=apart]}",
@@ -108,10 +108,37 @@ def test_requests_reach_only_running_services_on_a_common_network() -> None:
 
     tree = build_call_tree(stack, calls, ["waiting"])
 
-    assert list(tree.calls) == ["web", "orders"]
+    assert list(tree.calls) == ["web", "orders", "stopped"]
     assert [(each.source, each.to) for each in tree.cyclic_calls] == [("orders", "web")]
     note = describe_request_path(stack, calls).detail.params
     assert (note["unreached"], note["auxiliary"]) == (("apart",), ("console",))
+
+
+STOPPED = "deploy: {replicas: 0}"
+TRAEFIK = "lb: {image: 'traefik:v3.1', ports: ['80:80'], command: [--providers.swarm]}"
+STOPPED_SHOP = SHOP.replace("labels", "replicas: 0, labels")
+
+
+@pytest.mark.parametrize(
+    ("services", "reached"),
+    [
+        (["web: {image: a, ports: ['80:80'], environment: [DB_HOST=db]}",
+          f"db: {{image: postgres, {STOPPED}}}"], "web db"),
+        (["web: {image: a, ports: ['80:80'], depends_on: [db]}",
+          f"db: {{image: postgres, {STOPPED}}}"], "web"),
+        ([f"web: {{image: a, ports: ['80:80'], {STOPPED}}}"], "web"),
+        ([f"old: {{image: a, ports: ['80:80'], {STOPPED}}}", "web: {image: a}"], "web"),
+        ([f"lb: {{image: nginx, ports: ['80:80'], depends_on: [web], {STOPPED}}}",
+          "web: {image: a}"], "lb web"),
+        ([TRAEFIK, STOPPED_SHOP], "lb shop"),
+        ([TRAEFIK, STOPPED_SHOP, SHOP.replace("shop", "blog")], "lb blog"),
+    ],
+)  # fmt: skip
+def test_service_without_replicas_gets_requests_unless_it_is_turned_off(
+    services: list[str], reached: str
+) -> None:
+    stack = parse_services(*services)
+    assert " ".join(build_call_tree(stack, infer_calls(stack), ()).calls) == reached
 
 
 def test_clients_of_a_store_use_its_first_published_tcp_port() -> None:

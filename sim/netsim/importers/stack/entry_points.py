@@ -86,24 +86,39 @@ def build_call_tree(stack: Stack, graph: Sequence[StackCall], pending: Collectio
     `pending` names the services that no node can run.
     """
     auxiliary = find_auxiliary_services(stack, graph)
-    running = {
+    servers = {
         name
         for name, service in stack.services.items()
-        if service.has_tasks and name not in pending
+        if name not in pending and name not in auxiliary
         if not (service.mode.endswith("-job") or has_finished(service))
-    } - set(auxiliary)
-    calls = [
+    }
+    possible = [
         call
         for call in graph
         if call.kind != "background"
-        and {call.source, call.to} <= running
+        and {call.source, call.to} <= servers
         and stack.list_shared_networks(call.source, call.to)
     ]
-    tree = CallTree(_find_entry_points(stack, graph, calls, running), auxiliary=auxiliary)
+    calls = [call for call in possible if not _is_turned_off(stack, call, possible)]
+    tree = CallTree(_find_entry_points(stack, graph, calls, servers), auxiliary=auxiliary)
     by_source = group_by_key((call.source, call) for call in calls)
     for entry_point in tree.entry_points:
         _add_reachable_calls_to_tree(entry_point.service, by_source, tree, [])
     return tree
+
+
+def _is_turned_off(stack: Stack, call: StackCall, calls: Sequence[StackCall]) -> bool:
+    """Return whether `replicas: 0` of the callee shows that a call is not made.
+
+    A call that a setting names is still made, and fails. But that is also how a file turns off a
+    local database, or one of the sites that a proxy discovers.
+    """
+    if stack.services[call.to].has_tasks:
+        return False
+    caller = stack.services[call.source]
+    if is_discovering_proxy(caller):
+        return any(stack.services[x.to].has_tasks for x in calls if x.source == call.source)
+    return call.confidence != CONFIDENCE_EXPLICIT and infer_service_role(caller) != "proxy"
 
 
 def list_split_targets(stack: Stack, tree: CallTree) -> dict[str, tuple[str, ...]]:
@@ -185,7 +200,7 @@ def _add_reachable_calls_to_tree(
 
 
 def _find_entry_points(
-    stack: Stack, graph: Sequence[StackCall], calls: Sequence[StackCall], running: set[str]
+    stack: Stack, graph: Sequence[StackCall], calls: Sequence[StackCall], servers: set[str]
 ) -> list[StackEntryPoint]:
     """Return the entry points for which the stack has the strongest kind of evidence.
 
@@ -193,23 +208,30 @@ def _find_entry_points(
         stack: The stack.
         graph: All its calls.
         calls: The calls that requests can take.
-        running: The services that can get requests.
+        servers: The services that can get requests, if they have replicas.
     """
-    services = [
+    reachable = [
         each
         for name, each in stack.services.items()
-        if name in running
+        if name in servers
         # Without a published port or an overlay network, no simulated client can reach it.
         if each.ports or _has_overlay(stack, each)
         if find_router(each) or not list_unreachable_ports(stack, each)
     ]
+    services = [each for each in reachable if each.has_tasks]
+    made = [call for call in calls if stack.services[call.source].has_tasks]
     public = [each for each in services if _can_serve_users(stack, each)]
     workers = [each for each in services if infer_service_role(each) == "worker"]
+    # If no running site is published, users get errors from one without replicas.
+    stopped = [each for each in reachable if not each.has_tasks and _can_serve_users(stack, each)]
+    in_front = {call.source for call in calls if stack.services[call.to] in public}
     return (
-        _find_declared_entry_points(stack, public, calls)
-        or _guess_services_behind_proxy(stack, public, calls)
+        _find_declared_entry_points(stack, public, made)
+        or _find_declared_entry_points(stack, [x for x in stopped if x.name in in_front], calls)
+        or _guess_services_behind_proxy(stack, public, made)
         or _find_public_data_store(stack, services, graph)
-        or _find_declared_entry_points(stack, workers, calls)
+        or _find_declared_entry_points(stack, workers, made)
+        or _find_declared_entry_points(stack, stopped, calls)
     )
 
 
