@@ -41,7 +41,7 @@ NETWORK_INTRO = """
 
 A type also has its provider's network. Hetzner's nodes are assumed to use a private network; if
 they talk over their public addresses, set `nic.mtu: 1500`. Without an inbound rate, the line rate
-holds for both directions, as does a `nic.rate` of your own. All groups without an MTU of their own
+holds for both directions, as does a `nic.rate` of your own. All groups without their own MTU
 share the smallest one. A dash means the default of the key.
 
 No provider publishes a limit on packets between machines, so set `nic.pps` from your own

@@ -98,7 +98,7 @@ def _check_order(result: ResultData) -> Iterator[str]:
 
 
 def _check_busiest(result: ResultData) -> Iterator[str]:
-    """The busiest is at least as busy as each member, both in the mean and in each run."""
+    """The busiest is at least as busy as each member, both on average and in each run."""
     rows = build_service_table_rows(result)
     shown = result.network.utilization_over_time
     for name, kind, busy in result.all_resources.iter_rows("resource", "kind", "utilization"):

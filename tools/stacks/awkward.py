@@ -87,7 +87,7 @@ def _build_service(
     for key in rng.sample(keys, rng.randint(1, len(keys))):
         has_aliases = key not in BUILT_IN_KEYS and rng.random() < 0.4
         networks[key] = {"aliases": rng.sample(ALIASES, rng.randint(1, 2))} if has_aliases else {}
-    if not HOST_KEYS.isdisjoint(networks):  # Docker allows no other network beside it.
+    if not HOST_KEYS.isdisjoint(networks):  # Docker allows no second network with it.
         networks = {key: {} for key in networks if key in HOST_KEYS}
     service: dict[str, Any] = {"image": image, "environment": {}, "networks": networks}
     if command:

@@ -157,7 +157,7 @@ sections:
     - says: An alias of several services gives the records of all.
       status: simulated
       test: simulation/dataplane/test_reconnection.py::test_services_with_one_alias_get_connections_by_their_number_of_records
-    - says: The record of a task goes when it is told to stop.
+    - says: The record of a task is removed when the task is asked to stop.
       status: simulated
       test: simulation/controlplane/test_measured_dns.py::test_dns_record_of_stopping_task_is_removed_2_s_before_exit
     - says: The name of a service without a running container does not resolve.
@@ -364,7 +364,7 @@ sections:
       test: simulation/test_blocked_traffic.py::test_calls_fail_only_on_the_blocked_paths
     - says: A rootless daemon serves neither VIPs nor the mesh.
       status: out of scope
-      why: "It has no key of its own. `ipvs: false` has that effect."
+      why: "It has no dedicated key. `ipvs: false` has that effect."
     - says: Only the first name of an entry in a service's hosts resolves.
       status: out of scope
       why: "`extra_hosts` is not read."

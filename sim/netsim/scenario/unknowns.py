@@ -39,7 +39,7 @@ def list_missing_options(scenario: Scenario) -> tuple[str, ...]:
     """Return the arguments of `netsim run` that state each unknown, with example values.
 
     The nodes are those on which the stack fits. The other examples are the same for every input, so
-    that nobody takes them for estimates.
+    that users do not take them for estimates.
     """
     unknowns = list_unknowns(scenario)
     options: list[str] = []

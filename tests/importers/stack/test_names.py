@@ -1,4 +1,4 @@
-"""What Docker accepts loads, whichever names and networks netsim has uses of its own for."""
+"""What Docker accepts loads, whichever names and networks netsim itself uses."""
 
 from __future__ import annotations
 

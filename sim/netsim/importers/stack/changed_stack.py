@@ -230,7 +230,7 @@ def _change_services(
         if path == _NETWORKS:
             keys = _find_network_keys(stack, value, to_name)
             value = {key: service.networks.get(key) for key in keys}
-        elif path == ("healthcheck", "disable") and value:  # Docker refuses it beside a test.
+        elif path == ("healthcheck", "disable") and value:  # Docker refuses it with a test.
             node = _write(node, ("healthcheck",), make_entry(place, {}))
         elif path == ("healthcheck", "disable"):
             test = [*service.health_test] if service.health_test[1:] else ["CMD", "true"]

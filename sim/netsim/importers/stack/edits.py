@@ -340,7 +340,7 @@ class StackEditor:
     def _switch_healthcheck(
         self, stack: Stack, root: KeyPath, service: StackService, *, is_on: bool
     ) -> None:
-        """Turn a health check on or off. Docker refuses `disable` beside a `test`."""
+        """Turn a health check on or off. Docker refuses `disable` together with a `test`."""
         path = (*root, "healthcheck")
         self._set(stack, (*path, "disable"), "false" if is_on else "true")
         if not is_on or service.health_test[:1] == ("NONE",):

@@ -81,7 +81,7 @@ def rename_clashing_node_groups(
             hostnames = settings.get("hostnames", [])
             settings["hostnames"] = hostnames + old_names[len(hostnames) :]
         draft.header_comment_sentences.append(
-            f"The nodes of {group} are named {renamed[group]}, to tell them from the services"
+            f"The nodes of {group} are named {renamed[group]}, to differ from the services"
         )
 
     def rename(path: PathTuple) -> PathTuple:

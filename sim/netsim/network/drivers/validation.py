@@ -190,7 +190,7 @@ def _check_further_subnets(collector: ProblemCollector, name: str, network: Netw
         part = IPv4Network(text)
         subnet = next((each for each in subnets if part.subnet_of(each)), None)
         if subnet is None or part.num_addresses == 1:
-            problem = f"the IP range {part} needs two or more addresses in a subnet of its own"
+            problem = f"the IP range {part} needs two or more addresses in its own subnet"
             help = 'set "subnet" to a range that contains it'
             collector.report((*path, "ip_ranges", index), "BAD_SUBNET", problem, help)
         else:

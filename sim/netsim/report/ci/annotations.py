@@ -80,7 +80,7 @@ _SARIF_LINK_START_PATTERN = re.compile(r"\[(?=[^\]]*\]\()")
 class SourceAnnotation(NamedTuple):
     """A remark about a place in a file. `line` and `column` count from 1; 0 means unknown.
 
-    `subject` tells it from others of its rule if it has no line, and is the same in every run.
+    `subject` identifies it within its rule if it has no line, and is the same in every run.
     """
 
     rule: str
