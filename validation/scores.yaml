@@ -389,7 +389,7 @@ scores:
     cases: 78
     blind: true
     tolerance: Simulated or reported
-    largest_miss: A busy encrypted overlay passed, which is now fixed
+    largest_miss: Only the blind prediction passed a busy encrypted overlay
     command: pytest -m '' tests/oracles/test_conformance.py
     hardware: files
     model_labelled: true
@@ -808,7 +808,7 @@ scores:
     cases: 19
     blind: true
     tolerance: Each call is right, or an assumption
-    largest_miss: Addresses that are only in the code. An earlier rule got 16 of 20 other files right
+    largest_miss: Addresses that are only in the code
     command: ""
     hardware: files
     model_labelled: true
