@@ -283,7 +283,7 @@ class OpenRun:
         original = answer.original
         assert original.metrics is not None
         result = self.finish_own_runs()
-        summary = answer.build_summary().with_sizing(self.answer.sizing, answer.confirmed_saving)
+        summary = answer.build_summary().with_sizing(self.answer.sizing)
         warnings = [interruption] if interruption else []
         warnings += result.warnings
         if original.longer:

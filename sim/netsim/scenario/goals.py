@@ -87,3 +87,8 @@ def read_goals(threshold: Threshold) -> Goals | None:
     if threshold.metric == "zones":
         return Goals(accept=threshold.accepted, zone_down=True)
     return Goals(n_plus=round(threshold.limit), accept=threshold.accepted)
+
+
+def is_about_failures(threshold: str) -> bool:
+    """Return whether a threshold limits what a failure does, and so not the max load."""
+    return threshold.startswith(("failure_matrix.", "redundancy."))

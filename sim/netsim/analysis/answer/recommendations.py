@@ -13,6 +13,8 @@ from functools import partial
 from typing import NamedTuple
 
 from netsim.analysis.answer.state import Answer
+from netsim.analysis.goals.spares import NPlus
+from netsim.analysis.hardware.more_nodes import size_more_nodes
 from netsim.analysis.recommend.change import ScenarioChange
 from netsim.analysis.recommend.load_generator import edits_load_generator
 from netsim.analysis.recommend.search import Attempt, OnVeto
@@ -77,7 +79,10 @@ def _seek(answer: Answer, search: Search, on_veto: OnVeto) -> Problem:
     # The worst problem gets a trial even if the budget is used up.
     is_due = is_first and search.work_s <= answer.effort.experiment_s
     attempt = Attempt(
-        lambda: runner.work_s > last_start_s and bool(tried or not is_due), tried.append, on_veto
+        lambda: runner.work_s > last_start_s and bool(tried or not is_due),
+        tried.append,
+        on_veto,
+        size_nodes=partial(size_more_nodes, runner, NPlus()),
     )
     recommendations = (
         [] if search.work_s and attempt.stop() else _take_recommendations(answer, search, attempt)

@@ -1,7 +1,7 @@
 """Step 7: simulates the swarm without the spare nodes of the group that would save the most.
 
-The count is calculated for even balancing, so it is only a candidate. It becomes a saving if the
-smaller swarm passes, and its worst loss of a node or zone is no worse than today's.
+The count is calculated for even balancing, so it is only where the search for hardware starts. Its
+answer becomes a saving if the worst loss of a node or zone is no worse than today's.
 """
 
 from __future__ import annotations
@@ -11,14 +11,17 @@ from collections.abc import Iterable
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.experiment.budget import Share
-from netsim.analysis.experiment.evidence import take_until_failure
 from netsim.analysis.experiment.improvement import is_larger_count
 from netsim.analysis.failures.matrix import FailureMatrix
 from netsim.analysis.failures.schedule import simulate_all_rows
 from netsim.analysis.failures.selection import parse_event_pattern
 from netsim.analysis.failures.series import CaseSeries
-from netsim.analysis.recommend.node_counts import resize_group
-from netsim.core.messages import Message
+from netsim.analysis.goals.goal import Goal
+from netsim.analysis.goals.spares import NPlus
+from netsim.analysis.hardware.search import HardwareSearch
+from netsim.analysis.hardware.size import Equipment
+from netsim.core.messages import message
+from netsim.results.schema.sizing import Sizing
 
 KINDS = ("node", "zone")
 
@@ -38,7 +41,7 @@ def _choose_group(answer: Answer) -> str | None:
 def _estimate_work_s(answer: Answer) -> float:
     rows = _select(answer.matrix.series) if answer.matrix else ()
     verdict_s = sum(answer.runner.measure_work_s(each) for each in answer.verdict if each.runs)
-    return verdict_s + sum(series.work_s for series in rows)
+    return 2 * (verdict_s + sum(series.work_s for series in rows))  # The search, and the matrix.
 
 
 def _is_needed(answer: Answer) -> bool:
@@ -49,7 +52,7 @@ def _is_needed(answer: Answer) -> bool:
     if answer.redundancy_checks or any(key.startswith("nodes.") for key in keys):
         return False
     work_s = _estimate_work_s(answer)
-    is_cheap = answer.effort.is_thorough or work_s <= answer.effort.experiment_s
+    is_cheap = answer.effort.is_thorough or work_s <= 2 * answer.effort.experiment_s
     return is_cheap and answer.runner.can_afford(work_s) and _choose_group(answer) is not None
 
 
@@ -59,13 +62,12 @@ def _run(answer: Answer) -> None:
     assert answer.matrix is not None
     assert group is not None
     runner = answer.runner
-    variant, _ = resize_group(answer.base.system, group, answer.sizing.groups[group].needed)
-    if isinstance(variant, Message):
+    sizing = answer.sizing
+    search = _prepare_search(answer, sizing, group)
+    if not (search.run() and search.best and search.found) or search.best.replicas:
         return
-    smaller = answer.base.with_system(variant)
-    verdict = take_until_failure(runner.iter_verdict(smaller, answer.rule))
-    if any(each.status != "pass" for each in verdict):
-        return
+    verdict = search.found.evidence
+    smaller = verdict[0].experiment
     today = _select(answer.matrix.series)
     model = runner.models.get(smaller.loaded)
     kinds = dict.fromkeys(series.case.description.kind for series in today)
@@ -76,7 +78,24 @@ def _run(answer: Answer) -> None:
     simulate_all_rows(matrix)
     is_met = all(check.status == "pass" for check in matrix.list_checks())
     if is_met and not any(_is_worse(series, today) for series in _select(matrix.series)):
-        answer.confirmed_saving = group
+        size = search.best.size
+        found = sizing.groups[group]
+        if size.groups[group].nodes > found.needed:
+            update = {"needed": size.groups[group].nodes, "cpu": size.utilizations[group]}
+            found = found.model_copy(update=update)
+        groups = {**sizing.groups, group: found}
+        answer.sizing = sizing.model_copy(update={"groups": groups, "confirmed": group})
+
+
+def _prepare_search(answer: Answer, sizing: Sizing, group: str) -> HardwareSearch:
+    """Return the search among today's machines, from the calculated count up to today's."""
+    counts = range(sizing.groups[group].needed, sizing.groups[group].count)
+    spares = NPlus(
+        int(sizing.tolerance != "none"), sizing.accepted, zone_down=sizing.tolerance == "zone"
+    )
+    offers = {group: [Equipment(count) for count in counts]}
+    goal = Goal(answer.runner, spares)
+    return HardwareSearch(answer.base, goal, [offers], veto=lambda _: message("veto.not_sizing"))
 
 
 def _is_worse(series: CaseSeries, today: list[CaseSeries]) -> bool:

@@ -49,7 +49,6 @@ class Answer:
         matrix: The failure matrix, once its cases have been screened.
         rows_by_service: Its rows for the loss of a node, unless that is simulated.
         redundancy_checks: The thresholds on the redundancy that are decided.
-        confirmed_saving: The node group whose spare nodes can go, as a simulation has shown.
     """
 
     runner: Runner
@@ -69,7 +68,6 @@ class Answer:
     matrix: FailureMatrix | None = None
     rows_by_service: list[FailureImpact] = field(default_factory=list)
     redundancy_checks: list[ThresholdResult] = field(default_factory=list)
-    confirmed_saving: str | None = None
 
     @property
     def effort(self) -> Effort:

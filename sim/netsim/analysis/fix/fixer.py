@@ -39,15 +39,16 @@ from netsim.analysis.fix.goals import (
     iter_setting_goals,
 )
 from netsim.analysis.fix.result import FixChange, GoalFigures, GoalName, ManualStep
-from netsim.analysis.goals.spares import iter_thresholds
+from netsim.analysis.goals.spares import NPlus, iter_thresholds
+from netsim.analysis.hardware.more_nodes import size_more_nodes
 from netsim.analysis.recommend.change import ScenarioChange, add_change, join_changes
 from netsim.analysis.recommend.harm import EventImpact
 from netsim.analysis.recommend.patch import Patcher
 from netsim.analysis.recommend.rebalancing import list_rebalancing_notes
-from netsim.analysis.recommend.search import MAX_STEPS, Changes, ChangeSearch, Objective
+from netsim.analysis.recommend.search import MAX_STEPS, Changes, ChangeSearch, Objective, SizeNodes
 from netsim.analysis.recommend.violations import Violations
 from netsim.core.messages import Message, message
-from netsim.scenario.goals import Goals
+from netsim.scenario.goals import Goals, is_about_failures
 from netsim.scenario.guesses import Choice
 from netsim.scenario.problems import ScenarioError, format_key_path
 from netsim.scenario.schema.root import Scenario
@@ -246,6 +247,7 @@ class Fixer:
         """Yield the steps for one goal. They build on the patch, not on other goals' steps."""
         search = self._search
         search.veto = lambda _, new: aim.veto_cost(new)
+        search.size_nodes = self._choose_sizing(aim)
         changes = self.changes
         for _ in range(MAX_MANUAL_STEPS_PER_GOAL):
             extended = search.improve(goal, changes, 1, [self._thresholds])
@@ -365,12 +367,32 @@ class Fixer:
         search = self._search
         earlier = self.changes
         search.veto = veto
+        search.size_nodes = self._choose_sizing(aim)
         guards = [self._thresholds] if is_guarded else []
         self.changes = search.improve(goal, earlier, MAX_STEPS, guards)
         assessment = search.assess(goal, self.changes)
         aim.was_met = bool(assessment and assessment.is_met)
         if not aim.was_met and self.changes == earlier and aim.before.status == "fail":
             aim.is_out_of_reach = not search.has_proposals(goal, earlier)
+
+    def _choose_sizing(self, aim: Aim) -> SizeNodes | None:
+        """Return the search for hardware, if a goal is a load with some losses."""
+        accepted = self.options.accept
+        spares = {
+            "thresholds": NPlus(),
+            "n_plus": NPlus(self.options.n_plus, accepted),
+            "zone": NPlus(accepted=accepted, zone_down=True),
+        }.get(aim.name.kind)
+        if spares is None or aim.goal is None:
+            return None
+        premises = aim.goal.premises
+
+        def size_nodes(swarm: Experiment) -> ScenarioChange | None:
+            texts = tuple(each for each in self._texts if not is_about_failures(each))
+            loaded = replace(swarm.with_changes(premises), thresholds=texts)
+            return size_more_nodes(self.runner, spares, loaded)
+
+        return size_nodes
 
     def _prune(self) -> None:
         """Drop the changes that no required goal needs."""

@@ -43,6 +43,11 @@ def offer_catalog(scenario: Scenario, group: str, types: Sequence[MachineType]) 
     return {group: [Equipment(count, machine) for machine in types for count in counts]}
 
 
+def offer_more_nodes(scenario: Scenario) -> Offers:
+    """Offer each group more of today's machines."""
+    return {name: [Equipment(x) for x in _list_more(scenario, name)] for name in scenario.nodes}
+
+
 def offer_growth(scenario: Scenario) -> list[Offers]:
     """Offer each group more nodes, and larger ones of its family.
 
@@ -69,18 +74,23 @@ def _rank_price(scenario: Scenario, group: str, offer: Equipment) -> int:
 
 
 def _iter_growth(scenario: Scenario, group: str) -> Iterator[Equipment]:
+    counts = _list_more(scenario, group)
+    for machine in (None, *_list_larger_machines(scenario, group)):
+        yield from (Equipment(count, machine) for count in counts)
+
+
+def _list_more(scenario: Scenario, group: str) -> list[int]:
+    """Return the counts to which a group can grow, starting with today's."""
     spec = scenario.nodes[group]
     most = _find_max_count(scenario, group) if spec.count else 0
     has_workers = any(each.role != "manager" and each.count for each in scenario.nodes.values())
     if spec.role == "manager" and has_workers:
         most = max(spec.count, MAX_MANAGERS)
-    counts = [
+    return [
         count
         for count in _iter_counts(spec.count, most)
         if count == spec.count or keep_managers_odd(scenario, group, count) == count
     ]
-    for machine in (None, *_list_larger_machines(scenario, group)):
-        yield from (Equipment(count, machine) for count in counts)
 
 
 def _list_larger_machines(scenario: Scenario, group: str) -> list[MachineType]:

@@ -152,6 +152,11 @@ class HardwareSearch:
         """Return the swarm that is expected to pass, without a run."""
         return self._build(self.ladder.sizes[self.ladder.expected])
 
+    def calculate_next(self) -> Candidate | None:
+        """Return the cheapest swarm with more hardware than today's, if any is faster."""
+        larger = (x for x in self.ladder.sizes if x.list_purchases(self.today.system))
+        return next(map(self._build, larger), None)
+
     def run(self) -> bool:
         """Search, and return whether `best` is verified."""
         while (position := self._steer()) is None:

@@ -34,7 +34,7 @@ from netsim.analysis.hardware.offers import offer_growth
 from netsim.analysis.hardware.search import Candidate, HardwareSearch
 from netsim.analysis.plan.order import find_alternative, measure_monthly_cost
 from netsim.analysis.plan.planner import CapacityPlanner
-from netsim.analysis.plan.result import Purchase, PurchaseStage, is_about_failures
+from netsim.analysis.plan.result import Purchase, PurchaseStage
 from netsim.analysis.plan.steps import Step, describe_steps, divide_into_steps
 from netsim.analysis.recommend.catalog import explain_lack_of_change
 from netsim.analysis.recommend.change import join_changes
@@ -47,7 +47,7 @@ from netsim.core.portability import make_relative_path
 from netsim.core.stats.intervals import Estimate
 from netsim.network.demand import compute_demand
 from netsim.results.schema.failure_matrix import FailureImpact
-from netsim.scenario.goals import Goals
+from netsim.scenario.goals import Goals, is_about_failures
 from netsim.scenario.problems import format_key_path
 from netsim.scenario.schema.root import Scenario
 

@@ -262,11 +262,6 @@ class Forecast(AnalysisModel):
         return self.today, *self.steps
 
 
-def is_about_failures(threshold: str) -> bool:
-    """Return whether a threshold limits what a failure does, and so not the max load."""
-    return threshold.startswith(("failure_matrix.", "redundancy."))
-
-
 class OrderLine(AnalysisModel):
     """Some machines to buy for one group.
 

@@ -47,6 +47,7 @@ def iter_recommendations(
     guards: Sequence[Objective[Any]] = (),
     starts_plain: bool = False,
     shrinks: bool = True,
+    load: float | None = None,
 ) -> Iterator[Recommendation]:
     """Yield alternative changes that meet some goals, or else one that comes closer.
 
@@ -62,6 +63,7 @@ def iter_recommendations(
         starts_plain: Whether the single change that removes the main cause comes first, even if it
             does not meet the goals.
         shrinks: Whether a change adds only as many nodes and replicas as the goals need.
+        load: The load that the goals ask for, if nodes are lacking only for that.
     """
     found = list[ScenarioChange]()
 
@@ -82,7 +84,13 @@ def iter_recommendations(
         return message("veto.similar") if is_known or adds_hardware or is_worse else None
 
     search = ChangeSearch(
-        base.with_changes, attempt.stop, veto, attempt.on_try, runner, attempt.on_veto
+        base.with_changes,
+        attempt.stop,
+        veto,
+        attempt.on_try,
+        runner,
+        attempt.on_veto,
+        size_nodes=attempt.size_at(load),
     )
     for goal, known in goals.items():
         if known:
@@ -112,7 +120,8 @@ def _shrink(
     search: ChangeSearch, goals: Sequence[Objective[Any]], candidate: Candidate[Any]
 ) -> Candidate[Any]:
     parts = candidate.change.split()
-    fewer = parts if candidate.is_first_step else search.shrink(goals, parts)
+    is_sized = search.size_nodes and candidate.change.adds_workers
+    fewer = parts if candidate.is_first_step or is_sized else search.shrink(goals, parts)
     return (
         candidate
         if fewer is parts

@@ -152,6 +152,11 @@ class ScenarioChange(NamedTuple):
             path[0] == "nodes" and path[2:] == ("count",) for path in self.values_by_key_path
         )
 
+    @property
+    def adds_workers(self) -> bool:
+        """Whether it grows a group of workers. Managers may be added for their quorum."""
+        return any(step.code == "change.nodes" for step in self.instructions)
+
     def expand_short_forms(self, scenario: Scenario) -> ScenarioChange:
         """Return the change with options that also work below a short form such as `retries: 2`."""
         overrides = dict[str, str]()

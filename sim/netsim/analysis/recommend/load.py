@@ -96,7 +96,13 @@ def iter_verdict_recommendations(
         )
 
     return iter_recommendations(
-        original.experiment, goals, attempt, describe, runner, starts_plain=True
+        original.experiment,
+        goals,
+        attempt,
+        describe,
+        runner,
+        starts_plain=True,
+        load=1.0 if limit else None,
     )
 
 
@@ -106,7 +112,8 @@ def iter_headroom_recommendations(
     """Yield alternative ways to relieve the confirmed bottlenecks, the cheapest first."""
     original = verdict[0]
     # A higher load is only a direction, and no promise.
-    goals = _aim_at(runner, limit, choose_higher_load(limit.found), CHANGE.at_most(1))
+    load = choose_higher_load(limit.found)
+    goals = _aim_at(runner, limit, load, CHANGE.at_most(1))
 
     def describe(candidate: Candidate[Misses]) -> Recommendation | None:
         change = _mention_full_client_pool(candidate)
@@ -123,7 +130,7 @@ def iter_headroom_recommendations(
         return None
 
     return iter_recommendations(
-        original.experiment, goals, attempt, describe, runner, shrinks=False
+        original.experiment, goals, attempt, describe, runner, shrinks=False, load=load
     )
 
 

@@ -43,7 +43,11 @@ OnTry = Callable[[ScenarioChange], None]
 #: Receives each change that is not tested, and the reason.
 OnVeto = Callable[[ScenarioChange, Message], None]
 #: Returns why a change may not be added to the earlier ones, or None.
-Veto = Callable[[Changes, ScenarioChange], Message | None]
+Veto = Callable[
+    [Changes, ScenarioChange], Message | None
+]  #: Returns the nodes and replicas that a swarm lacks, or None if more nodes do not help it.
+SizeNodes = Callable[[Experiment], ScenarioChange | None]
+
 #: The most settings, and the most purchases, that are simulated for one step.
 MAX_TRIES = 10
 #: The most steps toward a goal of `fix` or `plan`, and those that complete a recommendation.
@@ -136,12 +140,19 @@ class Attempt(NamedTuple):
         on_try: Receives each change before it is simulated.
         on_veto: Receives each change that is not, and the reason.
         may_edit_load: Whether the settings of load generators are tried too.
+        size_nodes: Sizes the nodes for a load.
     """
 
     stop: Callable[[], bool]
     on_try: OnTry
     on_veto: OnVeto = lambda change, reason: None
     may_edit_load: bool = False
+    size_nodes: SizeNodes | None = None
+
+    def size_at(self, load: float | None) -> SizeNodes | None:
+        """Return the sizing for a multiple of the current load, if there is one."""
+        size_nodes = self.size_nodes
+        return (lambda swarm: size_nodes(swarm.at_load(load))) if load and size_nodes else None
 
     def find_veto(self, system: Scenario, change: ScenarioChange) -> Message | None:
         """Return why a change cannot become a recommendation, or None."""
@@ -197,6 +208,7 @@ class ChangeSearch:
         runner: If given, equally cheap changes are simulated at the same time.
         on_veto: Receives each change that is not simulated, and the reason.
         tries_again: Whether a change that has not helped a goal is tried after the next step too.
+        size_nodes: If given, a cause only says that nodes are lacking, and this says which.
     """
 
     apply: Callable[[Changes], Experiment]
@@ -206,6 +218,7 @@ class ChangeSearch:
     runner: Runner | None = None
     on_veto: OnVeto = lambda change, reason: None
     tries_again: bool = True
+    size_nodes: SizeNodes | None = None
     _assessments: dict[tuple[Objective[Any], str], Any] = field(default_factory=dict)
     #: The problem that an attempt has left in place. Other premises with it need no new attempt.
     _futile: dict[object, Assessment] = field(default_factory=dict)
@@ -307,13 +320,27 @@ class ChangeSearch:
         tries = Counter[int]()
         for (is_hardware, *_), equally_cheap in groupby(sorted(proposals, key=rank), rank):
             # The filter is lazy, because the result of one batch can rule out later changes.
-            remaining = filter(is_worth_trying, equally_cheap)
+            remaining = self._iter_sized(changes, filter(is_worth_trying, equally_cheap))
             while tries[is_hardware] < MAX_TRIES and not self.stop():
                 batch = list(islice(remaining, batch_size))
                 if not batch:
                     break
                 tries[is_hardware] += len(batch)
                 yield from self._try_batch(goal, changes, batch)
+
+    def _iter_sized(
+        self, changes: Changes, proposals: Iterable[ScenarioChange]
+    ) -> Iterator[ScenarioChange]:
+        """Yield some proposals, with one answer of `size_nodes` for all that add workers."""
+        is_sized = False
+        for change in proposals:
+            if not (self.size_nodes and change.adds_workers):
+                yield change
+            elif not is_sized:
+                is_sized = True
+                nodes = self.size_nodes(self.apply(changes))
+                if nodes and self._can_add(changes, nodes):
+                    yield nodes
 
     def _try_batch(
         self, goal: Objective[Any], changes: Changes, batch: Sequence[ScenarioChange]
@@ -372,7 +399,8 @@ class ChangeSearch:
     def iter_admitted(self, proposals: Iterable[ScenarioChange]) -> Iterator[ScenarioChange]:
         """Yield those of some changes that may be tried as a first step, the cheapest first."""
         distinct = _list_distinct(proposals, self.apply(()), may_buy=True)
-        return filter(partial(self._can_add, ()), sorted(distinct, key=rank_by_cost))
+        admitted = filter(partial(self._can_add, ()), sorted(distinct, key=rank_by_cost))
+        return self._iter_sized((), admitted)
 
     def get_reason(self, change: ScenarioChange) -> Objective[Any]:
         """Return the goal for which the search has added a change."""

@@ -11,7 +11,6 @@ from netsim.analysis.plan.result import (
     PlanData,
     Purchase,
     PurchaseStep,
-    is_about_failures,
 )
 from netsim.core.file_patch import format_apply_command
 from netsim.core.formatting import format_count, format_rps, join_with_conjunction
@@ -32,6 +31,7 @@ from netsim.report.text.page import (
 )
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import Summary
+from netsim.scenario.goals import is_about_failures
 
 PATCH_FILE = "plan.patch"
 #: A step names this many of its changes, and the page this many assumptions. -v has them all.

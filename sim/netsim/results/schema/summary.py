@@ -639,9 +639,8 @@ class Summary(ResultModel):
     trials: int = 0
     """Number of additional simulations behind this summary."""
 
-    def with_sizing(self, sizing: Sizing | None, confirmed: str | None = None) -> Summary:
+    def with_sizing(self, sizing: Sizing | None) -> Summary:
         """Return a copy with `sizing`, and the `spare_nodes` that follow from it."""
-        sizing = sizing and sizing.model_copy(update={"confirmed": confirmed})
         spare_nodes = sizing.spare_nodes if sizing else {}
         return self.model_copy(update={"sizing": sizing, "spare_nodes": spare_nodes})
 
