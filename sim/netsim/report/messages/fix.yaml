@@ -21,7 +21,7 @@ lost_in_matrix: requests failed in a further run for the failure matrix
 
 # Caveats: complete sentences.
 margin: >-
-  Replicas, workers, limits and nodes are sized for a utilization of about {{ utilization | percent }}.
+  Replicas, workers and limits are sized for a utilization of about {{ utilization | percent }}.
   What already meets the goals keeps its size.
 other_machines: >-
   The added nodes have the same machine type. Another can cost less: use `netsim plan --cheapest {{ group }}`
