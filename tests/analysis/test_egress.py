@@ -8,8 +8,8 @@ import pytest
 
 import netsim
 from netsim.analysis.inputs.loading import loads
-from netsim.report.html.network_map import NetworkMap
 from netsim.report.presentation import build_run_view
+from netsim.results.figures.network_map import NetworkMap
 from tests.simulation.dataplane.test_connection_lab import DATA, LATE
 from tests.simulation.dataplane.test_external import CALL, load
 

@@ -13,7 +13,7 @@ from netsim.core.messages import message
 from netsim.report.presentation.causes import describe_causes
 from netsim.report.presentation.failure_matrix import describe_outcome
 from netsim.report.presentation.matrix_figures import format_failures
-from netsim.report.presentation.placement import list_services_that_await_activation
+from netsim.results.figures.failures import list_services_that_await_activation
 from netsim.results.schema.failure_matrix import FailureImpact, Screening
 from tests.report.text.sample_results import make_matrix_row
 

@@ -10,12 +10,12 @@ import netsim
 from netsim.analysis.check import check
 from netsim.analysis.inputs.loading import loads
 from netsim.core.messages import message
-from netsim.report.html.network_layers import sum_latency_by_network_layer
 from netsim.report.messages import render
 from netsim.report.presentation import build_run_view, capacity
-from netsim.report.presentation.causes import has_negligible_errors
 from netsim.report.presentation.view import Detail
 from netsim.report.text.check import render_check
+from netsim.results.figures.layers import sum_latency_by_network_layer
+from netsim.results.figures.workloads import has_negligible_errors
 from netsim.scenario.findings import make_finding
 from tests.report.text.sample_results import (
     estimate,
@@ -89,7 +89,7 @@ def test_negligible_layer_and_outside_network_are_no_layers_of_the_swarm() -> No
 
     layers = sum_latency_by_network_layer({name: estimate(x) for name, x in times_s.items()})
 
-    assert layers == {"VXLAN": 1e-4}
+    assert layers == {"vxlan": 1e-4}
 
 
 def test_check_warns_once_for_all_racks() -> None:

@@ -7,9 +7,10 @@ from itertools import pairwise
 
 from netsim.core.criteria import MAX_NEGLIGIBLE_FAILURES
 from netsim.network.model.names import parse_resource_name, parse_task_name
-from netsim.report.html.network_layers import list_network_times, sum_latency_by_network_layer
 from netsim.report.presentation.matrix_figures import format_failures
-from netsim.results.figures import build_service_table_rows, measure_request_rates
+from netsim.results.figures.layers import list_network_times, sum_latency_by_network_layer
+from netsim.results.figures.tables import build_service_table_rows
+from netsim.results.figures.workloads import measure_request_rates
 from netsim.results.metrics.one_run import get_timeline
 from netsim.results.result import ResultData
 from netsim.results.schema.causes import ExplainedEvent

@@ -6,8 +6,8 @@ import pytest
 
 import netsim
 from netsim.analysis.inputs.loading import loads
-from netsim.report.presentation.failure_matrix import list_unsimulated_defects
 from netsim.results.docker_releases import USAGE_CHECK_BY_DOCKER_FEATURE
+from netsim.results.figures.failures import list_unsimulated_defects
 from netsim.scenario.engine_defects import find_safe_upgrade, load_engine_defects
 from netsim.scenario.engine_versions import (
     get_default_release,

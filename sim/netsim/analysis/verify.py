@@ -72,6 +72,14 @@ class VerifiedMetric(AnalysisModel):
         """The relative error: 0.1 means that the prediction is 10% above the measurement."""
         return self.model / self.measured - 1 if self.measured else float(self.model > 0)
 
+    @property
+    def error_estimate(self) -> Estimate:
+        """The relative error, with its confidence interval if the prediction has one."""
+        if self.model_95 is None or not self.measured:
+            return Estimate(self.error)
+        low, high = (bound / self.measured - 1 for bound in self.model_95)
+        return Estimate(self.error, low, high)
+
     def is_mismatch(self, tolerance: float) -> bool:
         """Return whether the prediction is off by more than `tolerance`, a fraction.
 

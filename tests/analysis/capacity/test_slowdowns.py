@@ -16,10 +16,10 @@ from netsim.analysis.capacity.trial import get_trial
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.inputs.loading import loads
 from netsim.analysis.recommend.proposals import propose_together
-from netsim.report.html.network_map import NetworkMap
 from netsim.report.messages import render
 from netsim.report.text.plan import render_plan_text
 from netsim.report.text.terminal import render_run
+from netsim.results.figures.network_map import NetworkMap
 from tests.analysis.experiments import decide
 from tests.analysis.recommend.proposals import relieve
 

@@ -10,7 +10,7 @@ import pytest
 
 import netsim
 from netsim.analysis.inputs.loading import loads
-from netsim.report.presentation.failure_matrix import list_senders_on_lost_nodes
+from netsim.results.figures.failures import list_senders_on_lost_nodes
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold

@@ -8,17 +8,18 @@ import pytest
 
 from netsim.core.stats.intervals import Estimate
 from netsim.report.html import charts
-from netsim.report.html.network_layers import (
-    find_network_layer_of_packet_stage,
-    group_hops_by_node,
-    sum_latency_by_component,
-    sum_latency_by_network_layer,
-)
+from netsim.report.html.network_layers import get_layer_style
 from netsim.report.html.run_charts import FIGURE_BUILDERS, build_figure, get_error_label
 from netsim.report.html.run_page import render_run
 from netsim.report.html.service_map import lay_out_service_map
 from netsim.report.html.utilization import format_utilization
-from netsim.results.figures import build_node_table_rows, build_service_table_rows
+from netsim.results.figures.layers import (
+    find_layer,
+    group_hops_by_node,
+    sum_latency_by_component,
+    sum_latency_by_network_layer,
+)
+from netsim.results.figures.tables import build_node_table_rows, build_service_table_rows
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
 from netsim.results.records.run_record import REQUEST_OUTCOMES
 from netsim.results.schema.setup import PathStage
@@ -114,9 +115,7 @@ def test_chart_labels_are_escaped_for_plotly_but_not_in_the_csv() -> None:
 
 def test_every_latency_component_has_a_label() -> None:
     unchanged = {
-        name
-        for name in LATENCY_COMPONENTS
-        if find_network_layer_of_packet_stage(name).label == name
+        name for name in LATENCY_COMPONENTS if get_layer_style(find_layer(name))[0] == name
     }
 
     assert unchanged == {"macvlan", "ipvlan"}  # These drivers are known by their lowercase names.
@@ -130,7 +129,7 @@ def test_network_layers_add_up_to_the_network_component() -> None:
     seconds = {"app.work": 8.0, "vxlan.encap": 1.0, "vxlan.decap": 2.0, "veth": 4.0, "ipvs.hit": 0}
     stages = {stage: Estimate(value) for stage, value in seconds.items()}
 
-    assert list(sum_latency_by_network_layer(stages).items()) == [("Bridge", 4.0), ("VXLAN", 3.0)]
+    assert list(sum_latency_by_network_layer(stages).items()) == [("bridge", 4.0), ("vxlan", 3.0)]
     assert list(sum_latency_by_component(stages).values()) == [8.0, 7.0]
 
 

@@ -14,7 +14,7 @@ from netsim.report.html.notebook import render_notebook
 from netsim.report.html.run_page import render_run
 from netsim.report.presentation import build_run_view
 from netsim.report.save import save_result
-from netsim.results.figures import has_changes_over_time
+from netsim.results.figures.workloads import has_changes_over_time
 from netsim.results.io import REPORT_FILE, load_result
 from netsim.results.schema.summary import AssumedInput
 from tests.report.html.parsed_page import ParsedPage

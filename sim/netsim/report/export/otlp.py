@@ -10,7 +10,8 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from netsim.core.time_units import PS_PER_NS
-from netsim.report.html.network_layers import find_network_layer_of_packet_stage
+from netsim.report.html.network_layers import get_layer_style
+from netsim.results.figures.layers import find_layer
 from netsim.results.records.attempt_trace import (
     TRACE_SAMPLING_RANDOM_BITS,
     AttemptTrace,
@@ -184,8 +185,9 @@ class _TraceWriter:
         """
         layers_ps: Counter[str] = Counter()
         for stage, time_ps in stages_ps.items():
-            layers_ps[find_network_layer_of_packet_stage(stage).label] += time_ps
-        for label, time_ps in layers_ps.items():
+            layers_ps[find_layer(stage)] += time_ps
+        for layer, time_ps in layers_ps.items():
+            label, _ = get_layer_style(layer)
             self._add_span(parent, (_INTERNAL, label), (start_ps, start_ps + time_ps), {})
             start_ps += time_ps
 

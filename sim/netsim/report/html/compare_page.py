@@ -7,10 +7,11 @@ from typing import TYPE_CHECKING
 from netsim.analysis.compare.result import ComparisonData, MetricChange
 from netsim.core.formatting import format_quantity, format_signed_percent
 from netsim.report.html import charts
-from netsim.report.html.network_layers import sum_latency_by_component
+from netsim.report.html.network_layers import label_layers
 from netsim.report.html.page import render_page
 from netsim.report.html.run_charts import build_latency_distribution
 from netsim.report.text import compare as wording
+from netsim.results.figures.layers import sum_latency_by_component
 
 if TYPE_CHECKING:
     from plotly.graph_objects import Figure
@@ -28,7 +29,10 @@ def render_comparison(comparison: ComparisonData) -> str:
     for name, (before, after) in comparison.latencies.items():
         sides = {"Before": before, "After": after}
         histograms = {label: side.histogram for label, side in sides.items()}
-        components_s = {key: sum_latency_by_component(x.p99_by_stage_s) for key, x in sides.items()}
+        components_s = {
+            key: label_layers(sum_latency_by_component(x.p99_by_stage_s))
+            for key, x in sides.items()
+        }
         figures[f"Latency distribution of {name}"] = build_latency_distribution(histograms)
         figures[f"p99 latency of {name} by component"] = charts.build_bar_chart(components_s, "s")
     others = [x for x in comparison.differences if x.can_be_regression and x.verdict != "worse"]

@@ -8,7 +8,8 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from netsim.report.html import charts
-from netsim.report.presentation.limits import MAX_LIMIT_RATIO, format_factor, label_limit
+from netsim.report.presentation.limits import format_factor, label_limit
+from netsim.results.figures.capacity import MAX_LIMIT_RATIO
 from netsim.results.schema.summary import ResourceLimit
 
 if TYPE_CHECKING:

@@ -13,14 +13,15 @@ from markupsafe import Markup
 
 from netsim.report import messages
 from netsim.report.html.charts import create_figure, list_data_points, shorten_name
+from netsim.report.html.network_layers import get_layer_style
 from netsim.report.html.run_charts import get_error_label
 from netsim.report.html.timeline import lay_out_timeline
-from netsim.report.html.utilization import format_resource_label, format_utilization
+from netsim.report.html.utilization import LABEL_BY_GAUGE, format_resource_label, format_utilization
 from netsim.report.presentation.view import Detail
 from netsim.report.template_cache import open_template_cache
 from netsim.report.text.run_sections import drop_repeats
 from netsim.report.text.workloads import iter_workload_notes
-from netsim.results.figures import measure_request_rates
+from netsim.results.figures.workloads import measure_request_rates
 from netsim.results.io import format_csv
 from netsim.results.metrics.one_run import get_timeline
 from netsim.results.versions import get_versions
@@ -96,6 +97,8 @@ def _create_environment() -> jinja2.Environment:
         one_run=get_timeline,
         timeline=lay_out_timeline,
         error_label=get_error_label,
+        layer_style=get_layer_style,
+        gauge_label=LABEL_BY_GAUGE.get,
         compress=lambda html: base64.b64encode(zlib.compress(html.encode())).decode(),
         csv_uri=encode_csv_uri,
         shorten=shorten_name,

@@ -21,24 +21,20 @@ from netsim.core.grouping import sum_by_key
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.html import charts
 from netsim.report.html.limits_chart import build_limits_chart
-from netsim.report.html.network_layers import (
-    LAYER_COLORS,
-    sum_latency_by_component,
-    sum_latency_by_network_layer,
-)
-from netsim.report.html.tiles import sort_workloads_by_importance
+from netsim.report.html.network_layers import get_layer_style, label_layers
 from netsim.report.html.utilization import (
     IDLE_UTILIZATION_THRESHOLD,
     format_resource_label,
     list_busiest_resources,
 )
-from netsim.report.presentation.capacity import (
-    choose_max_load_significant_digits,
-    get_max_load_range,
-)
+from netsim.report.presentation.capacity import choose_max_load_significant_digits
 from netsim.report.presentation.events import label_event
 from netsim.report.presentation.phases import PHASE_LABELS
 from netsim.report.presentation.verdict import find_absolute_threshold_for_metric, format_threshold
+from netsim.results.figures.capacity import get_max_load_range
+from netsim.results.figures.failures import sum_phases
+from netsim.results.figures.layers import sum_latency_by_component, sum_latency_by_network_layer
+from netsim.results.figures.workloads import measure_failure_rates, sort_workloads_by_importance
 from netsim.results.result import ResultData
 from netsim.results.schema.place import Place
 from netsim.results.schema.summary import Capacity, CurvePoint, Summary
@@ -311,17 +307,10 @@ def _add_stacked_area(
 
 def build_error_rate_chart(result: ResultData) -> Figure:
     """Plot the failed requests per second of all workloads over time, by error."""
-    rates_by_error: dict[str, list[tuple[float, float]]] = defaultdict(list)
-    for workload in result.workload_metrics.values():
-        slice_s = workload.errors_over_time.slice_s
-        for error, counts in workload.errors_over_time.counts.items():
-            rates_by_error[error] += [
-                (index * slice_s, count / (slice_s * result.manifest.runs))
-                for index, count in enumerate(counts)
-            ]
+    rates_by_error = measure_failure_rates(result)
     figure = _create_time_figure(result, "/s", "req/s")
     for (error, rates), color in zip(rates_by_error.items(), cycle(charts.ERROR_COLORS)):
-        _add_stacked_area(figure, get_error_label(error), sum_by_key(rates), color)
+        _add_stacked_area(figure, get_error_label(error), rates, color)
     return figure
 
 
@@ -373,9 +362,9 @@ def _create_time_figure(
 def build_phase_chart(result: ResultData) -> Figure:
     """Plot the total time in each phase of the first faults and operations."""
     series = {
-        f"#{number} {label_event(event)}": sum_by_key(
-            (PHASE_LABELS[phase.kind], phase.end_s - phase.start_s) for phase in event.phases
-        )
+        f"#{number} {label_event(event)}": {
+            PHASE_LABELS[kind]: time_s for kind, time_s in sum_phases(event.phases).items()
+        }
         for number, event in enumerate(result.failovers[:MAX_SERIES_PER_CHART], 1)
     }
     return charts.build_bar_chart(series, "s")
@@ -384,7 +373,8 @@ def build_phase_chart(result: ResultData) -> Figure:
 def build_latency_breakdown(workload: WorkloadMetrics) -> Figure:
     """Plot a waterfall of the components of a workload's latency percentiles."""
     series = {
-        name: sum_latency_by_component(stages) for name, stages in workload.attribution.items()
+        name: label_layers(sum_latency_by_component(stages))
+        for name, stages in workload.attribution.items()
     }
     figure = charts.build_bar_chart(series, "s", is_waterfall=True)
     return figure.update_layout(colorway=(charts.TEAL, charts.BLUE))
@@ -393,8 +383,9 @@ def build_latency_breakdown(workload: WorkloadMetrics) -> Figure:
 def build_network_breakdown(workload: WorkloadMetrics) -> Figure:
     """Plot the time that a workload's median request spends in each network layer."""
     layers_s = sum_latency_by_network_layer(workload.attribution.get("p50", {}))
-    colors = [LAYER_COLORS.get(label, charts.GRAY) for label in layers_s]
-    return charts.build_bar_chart({"p50": layers_s}, "s").update_traces(marker_color=colors)
+    colors = [get_layer_style(layer)[1] for layer in layers_s]
+    figure = charts.build_bar_chart({"p50": label_layers(layers_s)}, "s")
+    return figure.update_traces(marker_color=colors)
 
 
 def build_latency_distribution(histograms: Mapping[str, LatencyHistogram]) -> Figure:

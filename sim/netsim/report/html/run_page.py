@@ -7,21 +7,20 @@ from typing import TYPE_CHECKING, get_args
 
 from netsim.report.hostnames import copy_result_with_node_hostnames
 from netsim.report.html import run_charts
-from netsim.report.html.network_layers import group_hops_by_node, list_network_times
-from netsim.report.html.network_map import NetworkMap
 from netsim.report.html.page import encode_csv_uri, render_page
 from netsim.report.html.service_map import lay_out_service_map
-from netsim.report.html.tiles import list_known_tiles, sort_workloads_by_importance
-from netsim.report.html.utilization import LABEL_BY_TASK_RESOURCE
+from netsim.report.html.tiles import list_known_tiles
 from netsim.report.presentation import build_run_view
 from netsim.report.presentation.cost import format_cost
 from netsim.report.text.service_tables import list_service_tables, list_session_tables
-from netsim.results.figures import (
+from netsim.results.figures.layers import group_hops_by_node, list_network_times
+from netsim.results.figures.network_map import NetworkMap
+from netsim.results.figures.tables import (
     build_node_table_rows,
     build_service_cpu_rows,
     build_service_table_rows,
-    has_changes_over_time,
 )
+from netsim.results.figures.workloads import has_changes_over_time, sort_workloads_by_importance
 from netsim.results.result import ResultData
 from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME, Unknown
 
@@ -66,7 +65,6 @@ def render_run(result: ResultData) -> str:
         tiles=list_known_tiles(result, view),
         charted_workloads=list(sort_workloads_by_importance(result)),
         services=services,
-        limit_labels=LABEL_BY_TASK_RESOURCE,
         service_map=lay_out_service_map(result.setup),
         cpu_rows=build_service_cpu_rows(result),
         network_times=list_network_times(result),

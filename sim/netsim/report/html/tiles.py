@@ -17,23 +17,24 @@ from netsim.core.formatting import (
 from netsim.core.harm_levels import HarmLevel
 from netsim.core.prices import format_monthly_cost
 from netsim.report.messages import render
-from netsim.report.presentation.causes import has_unknown_error_rate
 from netsim.report.presentation.cost import format_cost
 from netsim.report.presentation.events import name_all_events
 from netsim.report.presentation.failure_matrix import (
-    MAX_SIMILAR_IMPACT_RATIO,
     describe_client_impact,
     describe_consequence,
     describe_lost_data,
-    find_worst_node_failure,
 )
 from netsim.report.presentation.unknowns import choose_tone, explain_ceiling, format_cpus
 from netsim.report.presentation.verdict import (
     find_absolute_threshold_for_metric,
 )
 from netsim.report.presentation.view import EventsView, RunView
+from netsim.results.figures.failures import (
+    find_worst_node_failure,
+    has_worst_crash_as_fault,
+)
+from netsim.results.figures.workloads import has_unknown_error_rate, sort_workloads_by_importance
 from netsim.results.result import ResultData
-from netsim.results.schema.workloads import WorkloadMetrics
 
 _TILE_TONE_BY_LOAD_STATUS = {"near_capacity": "warning", "overloaded": "bad", "failing": "bad"}
 _NAME_BY_HARM = {
@@ -56,19 +57,6 @@ class StatTile(NamedTuple):
     value: str
     detail: str = ""
     tone: str = ""
-
-
-def sort_workloads_by_importance(result: ResultData) -> dict[str, WorkloadMetrics]:
-    """Return the metrics of each workload by name, in order of importance.
-
-    The workload that the result's summary is about comes first. The others follow in descending
-    order of the number of requests that they sent.
-    """
-    ranked = sorted(
-        result.workload_metrics.items(),
-        key=lambda item: (item[0] != result.summary.workload, -item[1].sent),
-    )
-    return dict(ranked)
 
 
 def list_known_tiles(result: ResultData, view: RunView) -> list[StatTile]:
@@ -147,17 +135,8 @@ def list_run_tiles(
 def _list_crash_tiles(result: ResultData, view: RunView, *, is_pending: bool) -> Iterator[StatTile]:
     if is_pending and not result.summary.failure_matrix:
         yield StatTile("Worst node crash", "…", "simulating")
-    elif not view.events or (result.workload_metrics and not _has_worst_crash_as_fault(result)):
+    elif not view.events or (result.workload_metrics and not has_worst_crash_as_fault(result)):
         yield _build_node_failure_tile(result)
-
-
-def _has_worst_crash_as_fault(result: ResultData) -> bool:
-    """Return whether a crash in the scenario does about as much harm as the worst node crash."""
-    row = find_worst_node_failure(result)
-    if row is None or row.outcome != "recovered":
-        return False
-    failed = (each.failed_requests for each in result.failovers if each.kind == "crash")
-    return (row.failed.value or 0) < MAX_SIMILAR_IMPACT_RATIO * max(failed, default=0)
 
 
 def _choose_latency_statistic(result: ResultData, workload: str) -> str:

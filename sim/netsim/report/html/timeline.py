@@ -19,6 +19,7 @@ from netsim.report.messages import render
 from netsim.report.presentation.phases import DETECTOR_BY_SETTING, PHASE_LABELS
 from netsim.report.presentation.phrases import format_seconds
 from netsim.report.text.run_sections import RECOVERY_MILESTONE_LABELS
+from netsim.results.figures.failures import sum_phases
 from netsim.results.metrics.one_run import get_timeline
 from netsim.results.schema.causes import ExplainedEvent, RunTimeline
 
@@ -136,7 +137,7 @@ def _list_areas(event: RunTimeline, paths: list[str]) -> list[Area]:
 def _list_phase_lanes(event: RunTimeline, time: Axis, at_s: float) -> Iterator[Lane]:
     longest = event.longest_phase
     groups = group_by_key(((p.kind, p.setting), p) for p in event.phases)
-    totals_s = {key: sum(p.end_s - p.start_s for p in phases) for key, phases in groups.items()}
+    totals_s = {key: sum(sum_phases(phases).values()) for key, phases in groups.items()}
     has_several_detectors = sum(kind == "detection" for kind, _ in groups) > 1
     for (kind, setting), phases in groups.items():
         label = PHASE_LABELS[kind]

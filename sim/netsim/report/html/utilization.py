@@ -10,7 +10,14 @@ from netsim.results.result import ResultData
 MAX_BUSIEST_RESOURCES = 8
 #: Resources with a lower utilization count as idle.
 IDLE_UTILIZATION_THRESHOLD = 0.01
-LABEL_BY_TASK_RESOURCE = {
+LABEL_BY_GAUGE = {
+    "cpu": "CPU",
+    "rx_queue": "RX queue",
+    "conntrack": "conntrack",
+    "snat-ports": "NAT ports",
+    "masqueraded-ports": "NAT ports",
+    "gateway-ports": "gateway ports",
+    "client-ports": "client ports",
     "workers": "workers",
     "threads": "threads",
     "cpu_limit": "CPU limit",

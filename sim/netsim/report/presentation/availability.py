@@ -46,7 +46,7 @@ def _describe(result: ResultData, name: str, found: Availability) -> Availabilit
         for x in found.events
     ]
     parts.append(("errors with all nodes up", "all the time", found.usual_error_rate))
-    total = min(1.0, sum(share for *_, share in parts))
+    total = found.unavailability
     threshold = find_absolute_threshold_for_metric(result, f"{name}.availability")
     budget = 1 - threshold.limit if threshold else 0.0
     downtime = format_seconds(total * S_PER_MONTH)

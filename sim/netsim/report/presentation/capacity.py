@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 import re
-from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
 from netsim.core.cause import CauseCode
@@ -19,11 +18,10 @@ from netsim.core.formatting import (
     join_with_conjunction,
 )
 from netsim.core.grouping import group_by_key
-from netsim.core.stats.intervals import Estimate
 from netsim.network.model.names import parse_resource_name
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
-from netsim.report.presentation.causes import describe_failures_without_event, has_negligible_errors
+from netsim.report.presentation.causes import describe_failures_without_event
 from netsim.report.presentation.guesses import describe_fact
 from netsim.report.presentation.phrases import (
     format_headroom,
@@ -34,7 +32,13 @@ from netsim.report.presentation.phrases import (
 )
 from netsim.report.presentation.verdict import list_failed_without_events
 from netsim.report.presentation.view import AssumptionRow, Detail, Essential, KeyFigure
-from netsim.results.figures import list_bottleneck_names
+from netsim.results.figures.capacity import (
+    find_main_service,
+    get_max_load_range,
+    is_load_within_max_load_range,
+    list_bottleneck_names,
+)
+from netsim.results.figures.workloads import has_negligible_errors
 from netsim.results.result import ResultData
 from netsim.results.schema.summary import (
     AssumedInput,
@@ -122,15 +126,6 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
     return KeyFigure("Max load", prefix + value, detail)
 
 
-def get_max_load_range(summary: Summary) -> CapacityRange | Estimate:
-    """Return the one range of the max load: that across unknown inputs, or else the search's."""
-    assert summary.capacity is not None
-    spread = summary.range_per_s
-    if spread is not None and spread.low != spread.high:
-        return spread
-    return summary.capacity.rps
-
-
 def _format_interval(summary: Summary) -> str:
     """Return the one range of the max load, such as `290 to 335`, or "" if it has none."""
     rps = get_max_load_range(summary)
@@ -158,14 +153,6 @@ def _describe_headroom(result: ResultData, capacity: Capacity, load_rps: float) 
     if round(factor, 2) == 1 and (capacity.failed_rps or 0.0) > _UNDECIDED_FACTOR * load_rps:
         return "headroom undecided"
     return format_headroom(factor, is_within_interval=is_load_within_max_load_range(result))
-
-
-def is_load_within_max_load_range(result: ResultData) -> bool:
-    """Return whether the current load may be the max load, given the max load's uncertainty."""
-    summary = result.summary
-    load_rps = summary.load_rps or 0.0
-    ranges = (summary.range_per_s, summary.capacity and summary.capacity.rps)
-    return any(each and (each.low or 0) <= load_rps < (each.high or 0) for each in ranges)
 
 
 def list_service_limits(summary: Summary) -> list[KeyFigure]:
@@ -257,24 +244,6 @@ def _qualify_table_usage(summary: Summary, detail: str) -> str:
     if any(each.code == "conntrack" and each.share for each in summary.causes):
         return f"{detail} if evenly balanced (calculated); the fullest table overflowed"
     return f"{detail} (calculated)"
-
-
-def find_main_service(result: ResultData) -> str | None:
-    """Return the service that owns the busiest resource, or uses most of that link or node."""
-    name = result.bottleneck.resource or ""
-    network = result.network
-    place = parse_resource_name(name).place
-    usage = defaultdict[str, float](float)
-    if link := next((each for each in network.links if each.link == name), None):
-        return max(link.traffic, key=lambda each: each.share).service if link.traffic else None
-    for service, tasks in network.backends.items():
-        if place in tasks.tasks:
-            return service
-        cpus = result.services[service].cpu.value if service in result.services else None
-        for node, rps in zip(tasks.nodes, tasks.rps, strict=True):
-            if node == place and rps:
-                usage[service] += (cpus or 0.0) * rps / sum(tasks.rps)
-    return max(usage, key=usage.__getitem__, default=None)
 
 
 def list_slowdowns(result: ResultData) -> Iterator[str]:

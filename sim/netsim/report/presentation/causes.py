@@ -13,8 +13,6 @@ from netsim.results.schema.causes import ExplainedEvent
 #: A sentence names a second cause from this share on. The shares show that others were left out.
 MIN_NAMED_SHARE = 0.1
 MAX_NAMED_CAUSES = 2
-#: Fewer errors leave an availability of four nines.
-MAX_NEGLIGIBLE_ERROR_RATE = 1e-4
 
 
 def _select_named(causes: Sequence[Cause]) -> list[Cause]:
@@ -47,18 +45,6 @@ def describe_causes(event: ExplainedEvent) -> str:
     if lasting and all(each.code != lasting.code for each in named):
         clauses.append(render(lasting.message))
     return "; ".join(clauses)
-
-
-def has_negligible_errors(result: ResultData) -> bool:
-    """Return whether so few requests failed that they decide nothing, not even a threshold."""
-    rates = [each.error_rate.value or 0 for each in result.workload_metrics.values()]
-    is_open = any(x.status != "pass" and x.kind != "latency" for x in result.thresholds)
-    return 0 < max(rates, default=0) < MAX_NEGLIGIBLE_ERROR_RATE and not is_open
-
-
-def has_unknown_error_rate(result: ResultData) -> bool:
-    """Return whether a setting that is not modeled can fail more requests than the runs show."""
-    return any(each.kind == "policy" for each in result.thresholds)
 
 
 def describe_failures_without_event(result: ResultData) -> str | None:

@@ -11,7 +11,6 @@ from netsim.core.formatting import (
     format_percent,
     join_with_conjunction,
 )
-from netsim.network.model.names import parse_task_name
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
 from netsim.report.presentation.case_names import (
@@ -34,15 +33,11 @@ from netsim.report.presentation.matrix_figures import (
     format_failures,
     format_failures_by_place,
     format_lasting_share,
-    is_lower_bound,
     name_work,
 )
 from netsim.report.presentation.phases import add_longest_phase, list_longest_phases
 from netsim.report.presentation.phrases import format_seconds, round_to_two_digits, to_sentence
-from netsim.report.presentation.placement import (
-    describe_placement_after_drains,
-    list_services_that_await_activation,
-)
+from netsim.report.presentation.placement import describe_placement_after_drains
 from netsim.report.presentation.unknowns import name_assumed
 from netsim.report.presentation.view import (
     Detail,
@@ -51,6 +46,14 @@ from netsim.report.presentation.view import (
     ImpactFigure,
     Reproduction,
     Tone,
+)
+from netsim.results.figures.failures import (
+    is_lower_bound,
+    list_addressed_indexes,
+    list_distinct_rows,
+    list_senders_on_lost_nodes,
+    list_services_that_await_activation,
+    list_unsimulated_defects,
 )
 from netsim.results.impact.outcome import is_missed
 from netsim.results.result import ResultData
@@ -61,14 +64,11 @@ from netsim.results.schema.failure_matrix import (
     FailureImpact,
 )
 from netsim.results.schema.outcome import Outcome
-from netsim.scenario.engine_defects import load_engine_defects
 from netsim.scenario.safety import is_assumed_service
 
 MAX_NODE_LABEL_LENGTH = 30
 #: A longer label leaves no room for the result in 100 columns.
 MAX_ROW_LABEL_LENGTH = 49
-# Two crashes are shown as one unless their numbers of failed requests differ by this factor.
-MAX_SIMILAR_IMPACT_RATIO = 1.2
 MAX_SKIPPED_CASES_NAMED = 4
 #: After a longer cause, the phases would make a sentence that is hard to read.
 MAX_WORDS_BEFORE_PHASES = 16
@@ -112,55 +112,6 @@ _STATE_BY_MISSED_CHECK = {
     "capacity": "stays saturated",
     "limit": "stays above a limit",
 }
-
-
-def list_distinct_rows(rows: Sequence[FailureImpact]) -> list[FailureImpact]:
-    """Return the simulated node failures and updates, without a redundant leader failure.
-
-    The failure of the Raft leader is left out if it is not clearly worse than the failure of the
-    same node as a follower.
-    """
-    return [
-        row
-        for row in rows
-        if row.target != LEADER_TARGET or not any(_is_redundant_leader_row(row, x) for x in rows)
-    ]
-
-
-def find_shown_row(result: ResultData, index: int) -> FailureImpact:
-    """Return the row with an index, or the one that reports show in its place."""
-    rows = result.summary.failure_matrix
-    row = rows[index]
-    if row.target != LEADER_TARGET or index in _list_addressed(result):
-        return row
-    return next((each for each in rows if _is_redundant_leader_row(row, each)), row)
-
-
-def _list_addressed(result: ResultData) -> set[int | None]:
-    return {each.failure_matrix_index for each in result.summary.recommendations}
-
-
-def _is_redundant_leader_row(row: FailureImpact, follower: FailureImpact) -> bool:
-    if follower.kind != "node" or follower is row or follower.method != row.method:
-        return False
-    failed, reference = (each.failed.value or 0 for each in (row, follower))
-    is_similar = row.outcome == follower.outcome and failed <= MAX_SIMILAR_IMPACT_RATIO * reference
-    return follower.target in row.equivalent and (follower.is_ongoing or is_similar)
-
-
-def _list_rows_with_known_impact(result: ResultData) -> list[FailureImpact]:
-    return [
-        x
-        for x in list_distinct_rows(result.summary.failure_matrix)
-        if x.method != "screened" or x.is_ongoing
-        if x.is_tested
-    ]
-
-
-def find_worst_node_failure(result: ResultData) -> FailureImpact | None:
-    """Return the simulated node failure that harms clients most, or None if none was simulated."""
-    rows = (row for row in _list_rows_with_known_impact(result) if row.kind == "node")
-    return max(rows, key=lambda row: row.projected_failures, default=None)
 
 
 def describe_worst_case(result: ResultData) -> str | None:
@@ -333,7 +284,9 @@ def describe_failure_matrix(result: ResultData) -> FailureMatrixView:
     """
     summary = result.summary
     distinct = [x for x in list_distinct_rows(summary.failure_matrix) if not x.is_by_service]
-    addressed = {id(summary.failure_matrix[x]) for x in _list_addressed(result) if x is not None}
+    addressed = {
+        id(summary.failure_matrix[x]) for x in list_addressed_indexes(result) if x is not None
+    }
     shown = addressed.union(map(id, distinct))
     listed = [row for row in summary.failure_matrix if id(row) in shown]
     listed.sort(key=lambda row: not row.fails_threshold)  # These explain the verdict.
@@ -636,14 +589,6 @@ def _describe_row(
     )
 
 
-def list_unsimulated_defects(result: ResultData, row: FailureImpact) -> list[str]:
-    """Return the codes of the Docker release's defects that can strike when a row's tasks move."""
-    if not row.services:
-        return []
-    found = {finding.code for finding in result.findings}
-    return [x.code for x in load_engine_defects() if x.worsens_moves and x.code in found]
-
-
 def _name_known_defects(result: ResultData, row: FailureImpact) -> str:
     codes = join_with_conjunction(list_unsimulated_defects(result, row))
     return codes and f"Not simulated, and possible with this Docker release: {codes}."
@@ -674,11 +619,3 @@ def _describe_reproduction(result: ResultData, row: FailureImpact) -> Reproducti
         else f"a typical run, with {failed}"
     )
     return Reproduction(expected, command.model_copy(update=update).format_for_shell())
-
-
-def list_senders_on_lost_nodes(result: ResultData) -> list[str]:
-    """Return the services and containers that send requests from a node whose loss is simulated."""
-    lost = {name for row in result.summary.failure_matrix for name in row.services}
-    loads = (each for each in result.setup.loads if each.name in result.summary.load_workloads)
-    senders = (parse_task_name(each.source).endpoint for each in loads)
-    return sorted(lost.intersection(senders))

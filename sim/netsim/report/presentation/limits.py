@@ -5,10 +5,9 @@ from __future__ import annotations
 from netsim.core.formatting import format_number
 from netsim.network.model.resource_labels import resource_label
 from netsim.report.messages import render
+from netsim.results.figures.capacity import find_next_limit
 from netsim.results.schema.summary import Capacity, ResourceLimit
 
-#: A limit at more than this multiple of both the first one and the current load decides nothing.
-MAX_LIMIT_RATIO = 10
 _NOUN_BY_NODE_RESOURCE = {
     "cpu": "CPU",
     "cpu_credits": "CPU baseline",
@@ -37,21 +36,7 @@ def format_factor(factor: float) -> str:
 
 def describe_next_limit(capacity: Capacity | None) -> str:
     """Return the first limit after the bottleneck, with the load at which it is full, or ""."""
-    if not (capacity and capacity.cause and capacity.factor.value):
-        return ""
-    cause = capacity.cause
-    if len(capacity.bottlenecks) > 1 or capacity.imbalance:  # These already name what comes next.
-        return ""
-    others = (
-        each
-        for each in capacity.limits
-        if (each.kind.replace("packet_rate", "link").replace("pool", "client_pool"), each.owner)
-        != (cause.code, cause.where)
-        and resource_label(each.resource) != cause.message
-        and all(each.resource != part.resource for part in capacity.bottlenecks)
-        and capacity.factor.value <= each.factor <= MAX_LIMIT_RATIO * max(1, capacity.factor.value)
-    )
-    limit = next(others, None)
+    limit = find_next_limit(capacity)
     return (
         f"{label_limit(limit)}, full at {format_factor(limit.factor)} the load (calculated)"
         if limit

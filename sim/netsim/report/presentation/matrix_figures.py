@@ -18,7 +18,12 @@ from netsim.core.formatting import (
 from netsim.report.presentation.events import WORK_NOUNS
 from netsim.report.presentation.phrases import format_seconds, join_range, round_to_two_digits
 from netsim.report.presentation.view import ImpactFigure
-from netsim.results.figures import measure_lasting_share
+from netsim.results.figures.failures import (
+    has_client_figures,
+    has_unobserved_overload,
+    is_lower_bound,
+    measure_lasting_share,
+)
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failure_matrix import STANDARD_FAULT_S, FailureImpact
 from netsim.results.schema.outcome import Outcome
@@ -43,18 +48,6 @@ def name_work(row: FailureImpact, count: float = 2) -> str:
 def count_failures(row: FailureImpact) -> int:
     """Return the mean number of failures, as reports show it."""
     return round(round_to_two_digits(row.failed.value or 0))
-
-
-def has_client_figures(row: FailureImpact) -> bool:
-    """Return whether a row's errors were counted. An outage that takes the clients has none."""
-    is_unobserved = (row.is_ongoing or row.has_few_requests) and not row.failed.value
-    return row.is_tested and row.method != "screened" and not is_unobserved
-
-
-def is_lower_bound(row: FailureImpact) -> bool:
-    """Return whether work would go on failing after the runs, or their steps, have ended."""
-    is_lasting = row.has_lasting_errors or row.has_lasting_failures
-    return is_lasting or row.result == Outcome.UNFINISHED or row.method == "partial"
 
 
 def format_lasting_share(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]) -> str:
@@ -93,7 +86,7 @@ def format_failures(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]
             else text,
             "",
         )
-    if _has_unobserved_overload(row):
+    if has_unobserved_overload(row):
         return _NO_FIGURE if row.method == "screened" else ImpactFigure("rising", "")
     if row.is_ongoing and row.method == "screened":
         return ImpactFigure("unknown", "")
@@ -119,14 +112,6 @@ def format_steps(row: FailureImpact) -> str:
     """Return how much of its event a partial row covers, such as `3 of 500 steps`."""
     done, total = row.steps or (0, 0)
     return f"{done:,} of {total:,} steps"
-
-
-def _has_unobserved_overload(row: FailureImpact) -> bool:
-    """Return whether the runs ended before the overload that an event leaves failed requests."""
-    is_unobserved = row.is_ongoing and not any(harm.is_ongoing for harm in row.harms)
-    if not (is_unobserved and row.screening) or row.screening.services_down:
-        return False
-    return row.screening.utilization > 1
 
 
 def format_failures_by_place(row: FailureImpact) -> str:

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from netsim.core.grouping import sum_by_key
 from netsim.report.presentation.phrases import format_seconds
+from netsim.results.figures.failures import sum_phases
 from netsim.results.records.recovery_steps import BALANCER_CHECK_SETTING, HEARTBEAT_SETTING
 from netsim.results.schema.causes import ExplainedEvent
 from netsim.results.schema.phases import PhaseKind
@@ -41,7 +41,7 @@ _UNNAMED_PHASES = ("fault", "backlog", "unrecovered", "other")
 
 def list_longest_phases(event: ExplainedEvent) -> list[str]:
     """Return phrases such as `failure detection 12 s`, the longest first."""
-    times_s = sum_by_key((each.kind, each.end_s - each.start_s) for each in event.phases)
+    times_s = sum_phases(event.phases)
     if event.typical_timeline and event.longest_phase:  # Only this one is a mean, like the row.
         times_s = {event.longest_phase.kind: event.longest_phase.duration_s}
     named = [x for x in times_s if x not in _UNNAMED_PHASES and times_s[x] >= MIN_NAMED_PHASE_S]

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from itertools import islice
 
-from netsim.core.cause import CauseCode
 from netsim.core.formatting import format_quantity, join_with_conjunction
 from netsim.core.grouping import group_by_key
 from netsim.report.messages import render
-from netsim.results.schema.failure_matrix import FailureImpact, Imbalance
+from netsim.results.schema.failure_matrix import Imbalance
 from netsim.results.schema.summary import Summary
 
 MAX_NAMES = 3
@@ -65,11 +64,3 @@ def _iter_crowding(imbalance: Imbalance) -> Iterator[str]:
     new = round(imbalance.utilization_after, 2)
     if old and new > old + MIN_NAMED_UTILIZATION_RISE:
         yield f"the busiest node has about {new / old - 1:.0%} more work"
-
-
-def list_services_that_await_activation(rows: Sequence[FailureImpact]) -> list[str]:
-    """Return the services that fail requests in a drain, and can run on no other node."""
-    crashes = [row.outcome_cause for row in rows if row.kind == "node" and row.outcome_cause]
-    pinned = {cause.where for cause in crashes if cause.code == CauseCode.NO_SUITABLE_NODE}
-    stopped = {cause.where for row in rows if row.kind == "drain" for cause in row.causes}
-    return sorted(pinned & stopped)

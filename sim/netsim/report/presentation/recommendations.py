@@ -16,14 +16,10 @@ from netsim.core.messages import message
 from netsim.core.portability import quote_arguments
 from netsim.core.prices import format_monthly_cost
 from netsim.report.messages import render
-from netsim.report.presentation.capacity import (
-    choose_max_load_significant_digits,
-    is_load_within_max_load_range,
-)
+from netsim.report.presentation.capacity import choose_max_load_significant_digits
 from netsim.report.presentation.case_names import format_failure_condition
-from netsim.report.presentation.causes import MAX_NEGLIGIBLE_ERROR_RATE
 from netsim.report.presentation.events import format_recovery_outcome, refer_to_event
-from netsim.report.presentation.failure_matrix import describe_outcome, find_shown_row
+from netsim.report.presentation.failure_matrix import describe_outcome
 from netsim.report.presentation.findings import list_findings
 from netsim.report.presentation.incident import describe_weaker_changes
 from netsim.report.presentation.parts import PART_BY_STEP, describe_missing_parts
@@ -35,6 +31,9 @@ from netsim.report.presentation.view import (
     RecommendationEffect,
     RecommendationView,
 )
+from netsim.results.figures.capacity import is_load_within_max_load_range
+from netsim.results.figures.failures import find_shown_row
+from netsim.results.figures.workloads import MAX_NEGLIGIBLE_ERROR_RATE
 from netsim.results.impact.outcome import is_missed
 from netsim.results.problems import list_simulated_problems
 from netsim.results.result import ResultData

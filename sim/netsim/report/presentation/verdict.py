@@ -29,7 +29,7 @@ from netsim.report.presentation.parts import INCOMPLETE, describe_missing_parts
 from netsim.report.presentation.phrases import join_range, to_sentence
 from netsim.report.presentation.unknowns import name_assumed
 from netsim.report.presentation.view import Tone, Verdict
-from netsim.results.figures import measure_request_rates
+from netsim.results.figures.workloads import measure_request_rates
 from netsim.results.result import ResultData
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.scenario.findings import FINDING_FAILING_CALL, FINDING_WILL_NOT_DEPLOY

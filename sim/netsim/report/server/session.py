@@ -35,13 +35,13 @@ from netsim.core.interrupt import stop_simulations_on_event
 from netsim.core.portability import quote_arguments
 from netsim.core.units import format_decimal
 from netsim.report.hostnames import copy_result_with_node_hostnames
-from netsim.report.html.network_map import NetworkMap
 from netsim.report.html.page import load_template
 from netsim.report.html.tiles import StatTile, list_known_tiles, list_run_tiles
 from netsim.report.presentation import build_run_view
 from netsim.report.presentation.phrases import to_sentence
 from netsim.report.presentation.view import RunView
 from netsim.report.text import plan as plan_wording
+from netsim.results.figures.network_map import NetworkMap
 from netsim.results.result import ResultData
 from netsim.results.versions import get_versions
 from netsim.scenario.overrides import Overrides

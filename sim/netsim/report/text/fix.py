@@ -25,13 +25,14 @@ from netsim.core.portability import quote_arguments
 from netsim.core.prices import format_monthly_cost
 from netsim.report.messages import render
 from netsim.report.presentation.case_names import format_failure_condition
-from netsim.report.presentation.failure_matrix import describe_outcome, list_distinct_rows
+from netsim.report.presentation.failure_matrix import describe_outcome
 from netsim.report.presentation.findings import list_findings
 from netsim.report.presentation.guesses import describe_fact, format_confirmation, state_fact
 from netsim.report.presentation.matrix_figures import format_failures
 from netsim.report.presentation.phrases import drop_period, to_sentence
 from netsim.report.text.layout import format_diff, format_section, format_table, wrap
 from netsim.report.text.page import format_command_output, format_notes, replace_node_names
+from netsim.results.figures.failures import list_distinct_rows
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.scenario.findings import REJECTION_CODES
 

@@ -22,7 +22,7 @@ from netsim.report.text.sections import (
     TextTable,
     list_table,
 )
-from netsim.results.figures import list_bottleneck_names
+from netsim.results.figures.capacity import list_bottleneck_names
 from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.services import AutoscalingMetrics, JobMetrics

@@ -12,7 +12,6 @@ from netsim.core.formatting import (
     format_percent,
 )
 from netsim.report.messages import render
-from netsim.report.presentation.causes import has_negligible_errors, has_unknown_error_rate
 from netsim.report.presentation.events import name_all_events
 from netsim.report.presentation.verdict import explain_differing_throughput_figures
 from netsim.report.text.sections import (
@@ -21,16 +20,15 @@ from netsim.report.text.sections import (
     TextSection,
     list_table,
 )
-from netsim.results.figures import measure_request_rates
+from netsim.results.figures.workloads import (
+    do_routes_differ,
+    has_negligible_errors,
+    has_unfinished_requests,
+    has_unknown_error_rate,
+    measure_request_rates,
+)
 from netsim.results.result import ResultData
 from netsim.results.schema.workloads import WorkloadMetrics
-
-# Unfinished requests get a column if they are at least this fraction of a workload.
-MIN_UNFINISHED_FRACTION_SHOWN = 0.005
-# Routes are alike if their median latencies are within this factor, and their error rates within
-# this difference.
-MAX_ALIKE_LATENCY_RATIO = 1.5
-MAX_ALIKE_ERROR_RATE_DIFFERENCE = 0.01
 
 
 def build_workloads_section(result: ResultData, *, verbose: bool) -> TextSection:
@@ -50,31 +48,13 @@ def build_workloads_section(result: ResultData, *, verbose: bool) -> TextSection
     )
 
 
-def _do_routes_differ(workload: WorkloadMetrics) -> bool:
-    routes = workload.routes.values()
-    if len(routes) < 2:
-        return False
-    error_rates = [each.error_rate.value or 0 for each in routes]
-    if max(error_rates) - min(error_rates) > MAX_ALIKE_ERROR_RATE_DIFFERENCE:
-        return True
-    medians_s = list(filter(None, (each.latency_s["p50"].value for each in routes)))
-    return max(medians_s, default=0) > MAX_ALIKE_LATENCY_RATIO * min(medians_s, default=0)
-
-
 def _can_omit_workload_table(result: ResultData, workload: WorkloadMetrics) -> bool:
     """Return whether a workload is simple enough to leave its table out of the report.
 
     This is the case if almost all requests succeeded, and its routes are alike.
     """
     has_errors = workload.failed and not has_negligible_errors(result)
-    return not (has_errors or _has_unfinished_requests(workload) or _do_routes_differ(workload))
-
-
-def _has_unfinished_requests(workload: WorkloadMetrics) -> bool:
-    return (
-        workload.sent - workload.completed - workload.failed
-        > MIN_UNFINISHED_FRACTION_SHOWN * workload.sent
-    )
+    return not (has_errors or has_unfinished_requests(workload) or do_routes_differ(workload))
 
 
 def _iter_workload_tables(result: ResultData, *, verbose: bool) -> Iterator[SectionContentBlock]:
@@ -88,13 +68,13 @@ def _iter_workload_tables(result: ResultData, *, verbose: bool) -> Iterator[Sect
     for name, workload in sorted(result.workload_metrics.items(), key=lambda x: not x[1].failed):
         if workload.speed_bps is None or workload.transfer_time_s is None:
             requests.append((name, workload))
-            if len(workload.routes) > 1 and (verbose or _do_routes_differ(workload)):
+            if len(workload.routes) > 1 and (verbose or do_routes_differ(workload)):
                 requests += [(f"  {route}", each) for route, each in workload.routes.items()]
         else:
             time_s = workload.transfer_time_s.value
             duration = "not finished" if time_s is None else format_duration(time_s)
             transfers.append((name, format_bit_rate(workload.speed_bps.value), duration))
-    has_unfinished = any(_has_unfinished_requests(each) for _, each in requests)
+    has_unfinished = any(has_unfinished_requests(each) for _, each in requests)
     rate_titles = ("Sent", "Succeeded", "Failed", "Unfinished")[: 4 if has_unfinished else 3]
     is_withheld = has_unknown_error_rate(result)
     rows = []

@@ -45,3 +45,8 @@ class Availability(ResultModel):
     def estimate(self) -> Estimate:
         """The value with its range."""
         return Estimate(self.value, self.low, self.high)
+
+    @property
+    def unavailability(self) -> float:
+        """The share that fails, from the usual errors and the events that have a figure."""
+        return min(1.0, sum(each.unavailability for each in self.events) + self.usual_error_rate)

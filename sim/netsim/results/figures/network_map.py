@@ -1,4 +1,4 @@
-"""Groups the devices of a result for the picture of the network. The browser lays them out."""
+"""The devices of the run that `network` describes, by node and link, with their totals."""
 
 from __future__ import annotations
 
@@ -8,13 +8,13 @@ from itertools import zip_longest
 from statistics import fmean
 from typing import NamedTuple
 
+from netsim.core.cause import CauseCode
 from netsim.core.grouping import group_by_key, sum_by_key
 from netsim.core.messages import Message
 from netsim.core.stats.intervals import round_for_output
 from netsim.network.limits.base import Limit
 from netsim.network.model.names import parse_resource_name
-from netsim.report.html.utilization import LABEL_BY_TASK_RESOURCE
-from netsim.report.presentation.capacity import find_main_service
+from netsim.results.figures.capacity import find_main_service
 from netsim.results.result import ResultData
 from netsim.results.schema.network import (
     HostMetrics,
@@ -23,22 +23,22 @@ from netsim.results.schema.network import (
     NatMetrics,
     TunnelMetrics,
 )
+from netsim.results.schema.services import TASK_LIMIT_KINDS
 from netsim.results.schema.setup import NodeGroupSetup
 
 LIGHT_UTILIZATION = 0.1
-_LABEL_BY_LIMIT = {
-    "conntrack": "conntrack",
-    "snat-ports": "NAT ports",
-    "masqueraded-ports": "NAT ports",
-    "gateway-ports": "gateway ports",
-    "client-ports": "client ports",
-}
+_MIN_CIPHER_SHARE = 0.2
+#: The calculated limits that a node can reach.
+_NODE_LIMITS = ("conntrack", "snat-ports", "masqueraded-ports", "gateway-ports", "client-ports")
 
 
 class Gauge(NamedTuple):
-    """The utilization of one resource of a node. It is calculated if there is a `limit`."""
+    """The utilization of one resource of a node. It is calculated if there is a `limit`.
 
-    label: str
+    `kind` is `cpu`, `rx_queue`, the ID of a limit, or the kind of a task's resource.
+    """
+
+    kind: str
     utilization: float
     limit: Limit | None = None
 
@@ -108,6 +108,19 @@ class MapNode:
         return max(0.0, self.host.cpu * self.hardware.cores - sum(x.cpus for x in self.tasks))
 
     @property
+    def cipher_cpus(self) -> tuple[float, float]:
+        """The CPUs that its tunnels use to encrypt and to decrypt."""
+        return sum(x.encrypt_cpus for x in self.tunnels), sum(x.decrypt_cpus for x in self.tunnels)
+
+    @property
+    def is_busy_with_ciphers(self) -> bool:
+        """Whether encryption explains much of its fullest resource. A queue only decrypts."""
+        encrypt_cpus, decrypt_cpus = self.cipher_cpus
+        if self.fullest.kind == "rx_queue":
+            return decrypt_cpus > _MIN_CIPHER_SHARE * self.host.rx_queue
+        return encrypt_cpus + decrypt_cpus > _MIN_CIPHER_SHARE * self.host.cpu * self.hardware.cores
+
+    @property
     def drops(self) -> int:
         """The drops inside the node, without those of its links."""
         in_tables = self.nat.conntrack_drops + self.nat.port_drops if self.nat else 0
@@ -172,7 +185,7 @@ class NetworkMap:
         ipvs = {x.node: x for x in network.ipvs}
         for number, host in enumerate(network.hosts):
             name = host.node
-            gauges = [Gauge("CPU", host.cpu), Gauge("RX queue", host.rx_queue)]
+            gauges = [Gauge("cpu", host.cpu), Gauge("rx_queue", host.rx_queue)]
             if table := nat.get(name):
                 gauges.append(Gauge("conntrack", table.conntrack_entries / table.conntrack_max))
             yield MapNode(
@@ -195,8 +208,8 @@ class NetworkMap:
 
     def _add_calculated_limits(self) -> None:
         for limit in self.result.limits:
-            if limit.max and limit.id in _LABEL_BY_LIMIT:
-                gauge = Gauge(_LABEL_BY_LIMIT[limit.id], min(1, limit.usage), limit)
+            if limit.max and limit.id in _NODE_LIMITS:
+                gauge = Gauge(limit.id, min(1, limit.usage), limit)
                 for node in self._find_nodes(limit.where):
                     node.gauges.append(gauge)
 
@@ -215,8 +228,8 @@ class NetworkMap:
             return
         if resource := result.all_resources.get(name):
             self.node = self.nodes.get(resource.node)
-            if self.node and resource.kind in LABEL_BY_TASK_RESOURCE:
-                self.node.gauges.append(Gauge(LABEL_BY_TASK_RESOURCE[resource.kind], busy))
+            if self.node and resource.kind in (*TASK_LIMIT_KINDS, "pool"):
+                self.node.gauges.append(Gauge(resource.kind, busy))
 
     @property
     def is_node_cpu_busiest(self) -> bool:
@@ -224,6 +237,25 @@ class NetworkMap:
         if self.node is None:
             return False
         return self.result.bottleneck.resource == f"{self.node.host.node}/cpu"
+
+    @property
+    def inbound_bps(self) -> float:
+        """The traffic from outside the swarm."""
+        return sum(x.rate_bps for x in self.result.network.zone_traffic if x.source is None)
+
+    def measure_gateway_ports(self) -> tuple[float, bool]:
+        """Return the usage of the NAT gateway's ports, and whether the runs have used them up."""
+        if any(each.code == CauseCode.GATEWAY_PORTS for each in self.result.summary.causes):
+            return 1.0, True
+        usages = (each.usage for each in self.result.limits if each.id == "gateway-ports")
+        return min(1.0, max(usages, default=0.0)), False
+
+    def measure_group(self, group: str) -> tuple[float, float] | None:
+        """Return the mean CPU utilization and tasks of a group's nodes, if it has several."""
+        nodes = [each for each in self.nodes.values() if each.host.group == group]
+        if len(nodes) < 2:
+            return None
+        return fmean(each.host.cpu for each in nodes), fmean(len(each.tasks) for each in nodes)
 
     def find_hottest_node(self) -> MapNode:
         """Return the node with the highest CPU utilization in the run that is shown."""

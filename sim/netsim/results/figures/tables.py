@@ -1,38 +1,17 @@
-"""The figures that several reports show, and that follow from the fields of a result.
-
-They are means over the runs. "Busiest" is the mean of each run's busiest, which can be another
-task or node in each run, so it is at least the mean of every single one.
-"""
+"""The rows of the tables of services and nodes."""
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Mapping
 from typing import NamedTuple
 
 from netsim.network.model.names import parse_resource_name, parse_task_name
+from netsim.results.figures.capacity import list_bottleneck_names
 from netsim.results.result import ResultData
-from netsim.results.schema.failure_matrix import FailureImpact
-from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.resources import NodeMetrics, ResourceMetrics
 from netsim.results.schema.services import TASK_LIMIT_KINDS
 from netsim.results.schema.setup import NodeGroupSetup, ServiceSetup
-from netsim.results.schema.summary import Summary
-from netsim.results.schema.workloads import WorkloadMetrics
 from netsim.scenario.schema.work import UNLIMITED_WORKERS
-
-#: The load counts as varying if one part of the run has this many times the requests of another.
-_MIN_RATIO_FOR_VARYING_LOAD = 1.5
-_LOAD_VARIATION_PERIOD_COUNT = 5
-
-
-class RequestRates(NamedTuple):
-    """The requests that a workload started in a second, and how they ended."""
-
-    sent: float
-    succeeded: float
-    failed: float
-    unfinished: float
 
 
 class ServiceRow(NamedTuple):
@@ -69,6 +48,10 @@ class ServiceCpuRow(NamedTuple):
         """The CPUs that it reserves without using them."""
         return max(0.0, self.reserved - self.used)
 
+    def get_share_used(self, cpus: float | None) -> float | None:
+        """Return the share that it uses of its reservation or limit, if it has that."""
+        return self.used / cpus if cpus else None
+
 
 class NodeUtilizationRow(NamedTuple):
     """A node with its hardware, its metrics and the number of tasks of each service."""
@@ -77,30 +60,6 @@ class NodeUtilizationRow(NamedTuple):
     group: NodeGroupSetup
     metrics: NodeMetrics
     tasks: Counter[str]
-
-
-def measure_request_rates(result: ResultData, workload: WorkloadMetrics) -> RequestRates:
-    """Return the rates of a workload or route. `throughput_per_s` counts by the end instead."""
-    measured_s = result.manifest.runs * result.setup.duration_s
-    unfinished = workload.sent - workload.completed - workload.failed
-    counts = (workload.sent, workload.completed, workload.failed, unfinished)
-    return RequestRates(*(count / measured_s for count in counts))
-
-
-def measure_lasting_share(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]) -> float:
-    """Return the share of all requests that keep failing after an event, or 0 if none is known."""
-    sent = {name: each.sent for name, each in workloads.items()}
-    failing = (harm for harm in row.harms if harm.place.kind == "workload")
-    failed = sum(harm.final_error_rate * sent.get(harm.place.name, 0) for harm in failing)
-    if not (failed and (row.is_ongoing or row.result == Outcome.UNFINISHED)):
-        return 0.0
-    return failed / sum(sent.values())
-
-
-def list_bottleneck_names(summary: Summary) -> set[object]:
-    """Return the services and node groups that the cause of the max load mentions."""
-    parts = summary.capacity.bottlenecks if summary.capacity else ()
-    return {name for each in parts for name in (each.cause.where, each.service) if name}
 
 
 def build_service_table_rows(result: ResultData) -> dict[str, ServiceRow]:
@@ -197,21 +156,3 @@ def _group_worker_pools_by_service(result: ResultData) -> dict[str, dict[str, st
             service = parse_task_name(task).endpoint
             pools[service if service in services else task][name] = node
     return pools
-
-
-def has_changes_over_time(result: ResultData) -> bool:
-    """Return whether a run varies enough over time for time series charts to be useful.
-
-    Examples are runs with faults, errors, an overload or a changing request rate.
-    """
-    if all(workload.speed_bps for workload in result.workload_metrics.values()):
-        return False  # Request rates say nothing about bulk transfers.
-    is_overloaded = result.summary.load_status == "overloaded"
-    has_errors = any(workload.failed for workload in result.workload_metrics.values())
-    if result.failovers or result.has_jobs_or_autoscaling or is_overloaded or has_errors:
-        return True
-    started_by_part = [0.0] * _LOAD_VARIATION_PERIOD_COUNT
-    for row in result.series:
-        part = int(_LOAD_VARIATION_PERIOD_COUNT * row.t_s / result.setup.duration_s)
-        started_by_part[min(part, _LOAD_VARIATION_PERIOD_COUNT - 1)] += row.started_per_s
-    return max(started_by_part) > _MIN_RATIO_FOR_VARYING_LOAD * min(started_by_part)
