@@ -7,7 +7,7 @@ import os
 import re
 import shlex
 import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
 IS_WINDOWS = sys.platform == "win32"
 
@@ -16,6 +16,11 @@ def quote_arguments(*arguments: str | os.PathLike[str]) -> str:
     """Join command-line arguments for the user's shell: PowerShell on Windows, otherwise POSIX."""
     quote = _quote_for_powershell if IS_WINDOWS else shlex.quote
     return " ".join(quote(os.fspath(each)) for each in arguments)
+
+
+def quote_set_options(values: Mapping[str, str]) -> str:
+    """Return the `--set` options that give keys their values, quoted for the user's shell."""
+    return " ".join(quote_arguments("--set", f"{path}={text}") for path, text in values.items())
 
 
 def _quote_for_powershell(argument: str) -> str:

@@ -76,7 +76,11 @@ def format_monthly_cost(price_per_h: float | None, currency: str | None = None) 
         >>> format_monthly_cost(0.01, "EUR"), format_monthly_cost(2)
         ('7.30 EUR', '1,460')
     """
-    if price_per_h is None:
+    return format_money(price_per_h and price_per_h * HOURS_PER_MONTH, currency)
+
+
+def format_money(amount: float | None, currency: str | None = None) -> str:
+    """Format an amount, with cents if it is small."""
+    if amount is None:
         return MISSING_VALUE_TEXT
-    cost = price_per_h * HOURS_PER_MONTH
-    return f"{cost:,.{2 if cost < 100 else 0}f} {currency or ''}".strip()
+    return f"{amount:,.{2 if amount < 100 else 0}f} {currency or ''}".strip()

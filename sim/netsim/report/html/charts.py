@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from netsim.core.formatting import format_quantity
 from netsim.core.stats.intervals import Estimate
+from netsim.results.schema.thresholds import ThresholdResult
 
 if TYPE_CHECKING:
     from plotly.graph_objects import Figure
@@ -33,9 +34,9 @@ _GRID_COLOR = "rgba(133,144,163,0.2)"
 _TICK_FORMATS = {"s": (".3~s", "s"), "share": (".3~%", ""), "bit/s": (".3~s", "bit/s")}
 #: An axis is logarithmic if its largest value is more than this many times its smallest.
 _MAX_VALUE_RATIO_FOR_LINEAR_AXIS = 40
-#: Longer labels leave too little room for the bars on a phone.
 #: A larger change runs off the chart, so that it does not flatten the others.
 _MAX_CHARTED_RELATIVE_CHANGE = 1.5
+#: Longer labels leave too little room for the bars on a phone.
 _MAX_LABEL_LENGTH = 34
 
 
@@ -127,13 +128,11 @@ def build_axis(
     return axis | {"type": "log", "tickvals": ticks, "ticktext": labels}
 
 
-def build_error_bars(
-    intervals: Iterable[tuple[float | None, float | None, float | None]],
-) -> dict[str, Any]:
-    """Build Plotly error bars from (value, low, high) triples. An unknown end has no bar."""
+def build_error_bars(estimates: Iterable[Estimate | ThresholdResult]) -> dict[str, Any]:
+    """Build Plotly error bars. An unknown end has no bar."""
     lengths = [
-        [0 if value is None or end is None else abs(end - value) for end in (low, high)]
-        for value, low, high in intervals
+        [0 if x.value is None or end is None else abs(end - x.value) for end in (x.low, x.high)]
+        for x in estimates
     ]
     return {
         "arrayminus": [below for below, _ in lengths],
@@ -280,9 +279,8 @@ def build_relative_change_bar_chart(
     if max(values.values(), default=0) > _MAX_CHARTED_RELATIVE_CHANGE:
         lowest = min(0, *values.values())
         figure.update_xaxes(range=[lowest - 0.3, _MAX_CHARTED_RELATIVE_CHANGE])
-    intervals = [(each.value, each.low, each.high) for each in deviations.values()]
     return figure.update_traces(
-        marker_color=colors, error_x=build_error_bars(intervals), textposition="none"
+        marker_color=colors, error_x=build_error_bars(deviations.values()), textposition="none"
     )
 
 

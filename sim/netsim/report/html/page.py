@@ -11,12 +11,14 @@ from typing import TYPE_CHECKING
 import jinja2
 from markupsafe import Markup
 
+from netsim.core.prices import format_money
 from netsim.report import messages
 from netsim.report.html.charts import create_figure, list_data_points, shorten_name
 from netsim.report.html.network_layers import get_layer_style
 from netsim.report.html.run_charts import get_error_label
 from netsim.report.html.timeline import lay_out_timeline
 from netsim.report.html.utilization import LABEL_BY_GAUGE, format_resource_label, format_utilization
+from netsim.report.presentation.phrases import upper_first
 from netsim.report.presentation.view import Detail
 from netsim.report.template_cache import open_template_cache
 from netsim.report.text.run_sections import drop_repeats
@@ -91,11 +93,12 @@ def _create_environment() -> jinja2.Environment:
         message=messages.render,
         resource_label=format_resource_label,
         utilization=format_utilization,
-        upper_first=lambda text: text[:1].upper() + text[1:],
+        upper_first=upper_first,
         request_rates=measure_request_rates,
         workload_notes=lambda result: list(iter_workload_notes(result)),
         one_run=get_timeline,
         timeline=lay_out_timeline,
+        money=format_money,
         error_label=get_error_label,
         layer_style=get_layer_style,
         gauge_label=LABEL_BY_GAUGE.get,

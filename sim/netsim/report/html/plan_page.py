@@ -98,9 +98,7 @@ def build_metric_vs_load_or_nodes_chart(plan: PlanData, threshold_index: int) ->
                 y=[reading.value for _, reading in matching],
                 mode="markers",
                 marker={"color": color, "symbol": charts.STATUS_SYMBOLS[status], "size": 10},
-                error_y=charts.build_error_bars(
-                    (reading.value, reading.low, reading.high) for _, reading in matching
-                ),
+                error_y=charts.build_error_bars(reading for _, reading in matching),
             )
     charts.add_threshold_line(figure, limit, f"Threshold: {format_quantity(limit, unit)}")
     if (answer := plan.summary.value) is not None:

@@ -133,15 +133,14 @@ def _choose_tail(result: ResultData) -> tuple[str, ThresholdResult | None]:
     return ("p95", p95) if p95 and not p99 else ("p99", p99)
 
 
-def describe_check_chart(result: ResultData) -> tuple[str, str]:
-    """Return the title and the note of `build_check_chart`."""
+def describe_check_chart(result: ResultData) -> str:
+    """Return the note of `build_check_chart`."""
     capacity = result.summary.capacity
     check = capacity.failed_check if capacity else None
     if check is None:
-        return "What limits the load", "usage of the bottleneck, calculated"
-    if check.value is None:
-        return "What limits the load", f"utilization of the busiest resource; {VERDICT_LEGEND}"
-    return "What limits the load", f"{_name_check(check)}; {VERDICT_LEGEND}"
+        return "usage of the bottleneck, calculated"
+    subject = "utilization of the busiest resource" if check.value is None else _name_check(check)
+    return f"{subject}; {VERDICT_LEGEND}"
 
 
 def build_check_chart(result: ResultData) -> Figure:

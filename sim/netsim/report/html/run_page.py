@@ -11,7 +11,6 @@ from netsim.report.html.page import encode_csv_uri, render_page
 from netsim.report.html.service_map import lay_out_service_map
 from netsim.report.html.tiles import list_known_tiles
 from netsim.report.presentation import build_run_view
-from netsim.report.presentation.cost import format_cost
 from netsim.report.text.service_tables import list_service_tables, list_session_tables
 from netsim.results.figures.layers import group_hops_by_node, list_network_times
 from netsim.results.figures.network_map import NetworkMap
@@ -77,7 +76,6 @@ def render_run(result: ResultData) -> str:
         check_caption=run_charts.describe_check_chart(result),
         other_failed_checks=other_failed_checks,
         cpu_count=sum(group.count * group.cores for group in result.setup.nodes),
-        format_cost=format_cost,
         assumed_proxy=EXTERNAL_PROXY_SERVICE_NAME,
         group_hops_by_node=group_hops_by_node,
     )

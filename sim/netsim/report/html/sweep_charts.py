@@ -113,7 +113,7 @@ def _add_intervals(figure: Figure, marks: Sequence[Mark], metric: JudgedMetric, 
     name = "95% confidence interval"
     if quantile:
         name = f"Confidence interval of the time in {quantile:.0%} of runs"
-    bars = charts.build_error_bars((each.value, each.low, each.high) for each in estimates)
+    bars = charts.build_error_bars(estimates)
     figure.add_scatter(
         name=name,
         x=[mark.x for mark in marks],

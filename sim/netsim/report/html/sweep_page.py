@@ -14,6 +14,7 @@ from netsim.report.html import charts, sweep_charts
 from netsim.report.html.charts import escape_label
 from netsim.report.html.page import render_page
 from netsim.report.html.sweep_bars import MAX_COMPARED_POINTS, compare_points
+from netsim.report.presentation.phrases import upper_first
 from netsim.report.text import sweep as wording
 from netsim.report.text.sweep_answer import name_metric
 from netsim.report.text.sweep_labels import SweepLabels
@@ -79,7 +80,7 @@ def _is_worth_a_chart(sweep: SweepData, metric: JudgedMetric) -> bool:
 def _to_title(metric: JudgedMetric) -> str:
     name = name_metric(metric.name)
     is_word = name.partition(" ")[0].isalpha()
-    return name[:1].upper() + name[1:] if is_word else name
+    return upper_first(name) if is_word else name
 
 
 def _iter_load_charts(

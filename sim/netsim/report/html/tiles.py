@@ -15,15 +15,15 @@ from netsim.core.formatting import (
     format_rps,
 )
 from netsim.core.harm_levels import HarmLevel
-from netsim.core.prices import format_monthly_cost
+from netsim.core.prices import format_money, format_monthly_cost
 from netsim.report.messages import render
-from netsim.report.presentation.cost import format_cost
 from netsim.report.presentation.events import name_all_events
 from netsim.report.presentation.failure_matrix import (
     describe_client_impact,
     describe_consequence,
     describe_lost_data,
 )
+from netsim.report.presentation.phrases import upper_first
 from netsim.report.presentation.unknowns import choose_tone, explain_ceiling, format_cpus
 from netsim.report.presentation.verdict import (
     find_absolute_threshold_for_metric,
@@ -128,7 +128,8 @@ def list_run_tiles(
         cost = format_monthly_cost(*result.price)
         nodes = format_count(len(result.node_metrics), "node")
         traffic = summary.monthly_cost.traffic
-        rest = ", without" if traffic is None else f" and {format_cost(result, traffic)} for"
+        charge = format_money(traffic, summary.monthly_cost.currency)
+        rest = ", without" if traffic is None else f" and {charge} for"
         yield StatTile("Cost per month", cost, f"{nodes}{rest} traffic")
 
 
@@ -192,8 +193,7 @@ def _list_workload_tiles(result: ResultData, name: str) -> Iterator[StatTile]:
 
 def _build_event_tile(result: ResultData, events: EventsView) -> StatTile:
     worst = events.rows[0]
-    name = worst.event.rpartition(" at ")[0]
-    label = name[:1].upper() + name[1:]
+    label = upper_first(worst.event.rpartition(" at ")[0])
     if not result.workload_metrics:
         return StatTile(label, worst.result, tone=worst.tone)
     if worst.failed_requests == "0":

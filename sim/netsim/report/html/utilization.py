@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from netsim.core.formatting import format_percent
-from netsim.network.model.resource_labels import resource_label
-from netsim.report.messages import render
+from netsim.report.messages import name_resource
+from netsim.report.presentation.phrases import upper_first
 from netsim.results.result import ResultData
 
 MAX_BUSIEST_RESOURCES = 8
@@ -34,8 +34,7 @@ def format_utilization(fraction: float) -> str:
 
 def format_resource_label(name: str) -> str:
     """Return the readable label of a resource, such as `CPU on worker-1` for `worker-1/cpu`."""
-    label = render(resource_label(name))
-    return label[:1].upper() + label[1:]
+    return upper_first(name_resource(name))
 
 
 def list_busiest_resources(result: ResultData) -> dict[str, float]:

@@ -21,23 +21,6 @@ from netsim.report.template_cache import open_template_cache
 from netsim.scenario.findings import get_finding_kind
 from netsim.scenario.sanitize import sanitize_strings
 
-#: The formatters that templates can use, as in `{{ timeout_s | duration }}`.
-TEMPLATE_FILTERS: dict[str, Callable[..., str]] = {
-    "number": formatting.format_number,
-    "duration": formatting.format_duration,
-    "bit_rate": formatting.format_bit_rate,
-    "bytes": formatting.format_bytes,
-    "rps": formatting.format_rps,
-    "percent": formatting.format_percent,
-    "change": formatting.format_signed_percent,
-    "quantity": formatting.format_quantity,
-    "plural": formatting.format_count,
-    "node": formatting.format_group_node,
-    "listed": formatting.join_with_conjunction,
-    "resource": lambda name: render(resource_label(name)),
-    "finding_title": lambda code: get_finding_kind(code).title,
-}
-
 
 def render(message: Message) -> str:
     """Return a message in English, as plain text that still has to be escaped for HTML.
@@ -58,6 +41,29 @@ def render(message: Message) -> str:
             f'the wording of the message "{message.code}" needs a parameter that message() did not '
             f"get: {error}"
         ) from error
+
+
+def name_resource(name: str) -> str:
+    """Return a resource's label, such as `CPU on worker-1` for `worker-1/cpu`."""
+    return render(resource_label(name))
+
+
+#: The formatters that templates can use, as in `{{ timeout_s | duration }}`.
+TEMPLATE_FILTERS: dict[str, Callable[..., str]] = {
+    "number": formatting.format_number,
+    "duration": formatting.format_duration,
+    "bit_rate": formatting.format_bit_rate,
+    "bytes": formatting.format_bytes,
+    "rps": formatting.format_rps,
+    "percent": formatting.format_percent,
+    "change": formatting.format_signed_percent,
+    "quantity": formatting.format_quantity,
+    "plural": formatting.format_count,
+    "node": formatting.format_group_node,
+    "listed": formatting.join_with_conjunction,
+    "resource": name_resource,
+    "finding_title": lambda code: get_finding_kind(code).title,
+}
 
 
 def _render_param(value: Param) -> object:

@@ -17,9 +17,9 @@ from netsim.report.presentation.failure_matrix import describe_failure_matrix
 from netsim.report.presentation.findings import describe_request_path, list_findings, list_risks
 from netsim.report.presentation.recommendations import (
     describe_data_loss_hint,
+    describe_recommendation,
     find_first_answer,
     list_recommendation_notes,
-    list_recommendations,
     list_untried_changes,
 )
 from netsim.report.presentation.sizing import describe_sizing
@@ -91,7 +91,7 @@ def build_run_view(result: ResultData) -> RunView:
         untried_changes=list_untried_changes(result),
         recommendation_notes=list_recommendation_notes(result),
         first_answer=find_first_answer(result),
-        recommendations=list_recommendations(result),
+        recommendations=[describe_recommendation(result, x) for x in summary.recommendations],
         assumptions=[capacity.describe_assumption(each) for each in summary.estimates],
         assumption_notes=[
             *map(Detail if summary.unknowns else Essential, describe_request_path(result.findings)),

@@ -20,7 +20,7 @@ from netsim.core.formatting import (
 from netsim.core.grouping import group_by_key
 from netsim.network.model.names import parse_resource_name
 from netsim.network.model.resource_labels import resource_label
-from netsim.report.messages import render
+from netsim.report.messages import name_resource, render
 from netsim.report.presentation.causes import describe_failures_without_event
 from netsim.report.presentation.guesses import describe_fact
 from netsim.report.presentation.phrases import (
@@ -215,7 +215,7 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
         detail = _qualify_table_usage(summary, detail)
     if busiest.period_s is not None:
         detail = f"{detail} while there is traffic"
-    label = _name_busiest(render(resource_label(busiest.resource)), is_tied=bool(busiest.tied))
+    label = _name_busiest(name_resource(busiest.resource), is_tied=bool(busiest.tied))
     return KeyFigure("Busiest resource", label, detail)
 
 

@@ -11,8 +11,7 @@ from netsim.core.formatting import (
     format_percent,
     join_with_conjunction,
 )
-from netsim.network.model.resource_labels import resource_label
-from netsim.report.messages import render
+from netsim.report.messages import name_resource, render
 from netsim.report.presentation.case_names import (
     MAX_NODES_NAMED,
     format_failure_case_name,
@@ -462,7 +461,7 @@ def _list_screening_clauses(row: FailureImpact) -> list[str]:
     if "outage" in found.doubts and not found.services_down:
         clauses.append("a replica set will have no primary until its failover")
     if "utilization" in found.doubts and not (row.cause and row.cause.code == "overload"):
-        name = render(resource_label(found.busiest_resource or "busiest resource"))
+        name = name_resource(found.busiest_resource or "busiest resource")
         clauses.append(f"the {name} will be about {found.utilization:.0%} utilized")
     return clauses
 

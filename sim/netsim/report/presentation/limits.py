@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from netsim.core.formatting import format_number
-from netsim.network.model.resource_labels import resource_label
-from netsim.report.messages import render
+from netsim.report.messages import name_resource
+from netsim.report.presentation.phrases import name_group_nodes
 from netsim.results.figures.capacity import find_next_limit
 from netsim.results.schema.summary import Capacity, ResourceLimit
 
@@ -22,10 +22,9 @@ def label_limit(limit: ResourceLimit) -> str:
     is_of_group = f"{limit.owner}-" in limit.resource
     noun = _NOUN_BY_NODE_RESOURCE.get(limit.kind)
     if is_of_group and noun:
-        group = "the" if limit.owner in ("node", "nodes") else limit.owner
-        label = f"{noun} of {group} nodes"
+        label = f"{noun} of {name_group_nodes(limit.owner)}"
         return f"{label} ({limit.service})" if limit.service else label
-    label = render(resource_label(limit.resource))
+    label = name_resource(limit.resource)
     return f"{label} (packet rate)" if limit.kind == "packet_rate" else label
 
 

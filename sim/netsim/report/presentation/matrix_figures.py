@@ -80,12 +80,8 @@ def format_failures(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]
             return ImpactFigure(f"{text} ({share})", "")
         if not is_lower_bound(row):
             return ImpactFigure(f"{text} per {STANDARD_FAULT_S} s", "")
-        return ImpactFigure(
-            f"over {_format_count(row.projected_failures)}"
-            if row.result == Outcome.UNFINISHED
-            else text,
-            "",
-        )
+        over = f"over {_format_count(row.projected_failures)}"
+        return ImpactFigure(over if row.result == Outcome.UNFINISHED else text, "")
     if has_unobserved_overload(row):
         return _NO_FIGURE if row.method == "screened" else ImpactFigure("rising", "")
     if row.is_ongoing and row.method == "screened":

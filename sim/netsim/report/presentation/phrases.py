@@ -6,14 +6,24 @@ from netsim.core.formatting import format_duration, format_number, format_percen
 from netsim.core.stats.intervals import Estimate
 
 
+def upper_first(text: str) -> str:
+    """Capitalize the first letter, and leave the others as they are."""
+    return text[:1].upper() + text[1:]
+
+
 def to_sentence(clause: str) -> str:
     """Capitalize a clause that starts with an ordinary word, and end it with a period."""
-    return f"{clause[:1].upper()}{clause[1:]}."
+    return f"{upper_first(clause)}."
 
 
 def drop_period(sentence: str) -> str:
     """Return a sentence without its final period, for a table cell or a longer sentence."""
     return sentence.removesuffix(".")
+
+
+def name_group_nodes(group: str) -> str:
+    """Return `app nodes`, or `the nodes` for a group that is itself called so."""
+    return "the nodes" if group in ("node", "nodes") else f"{group} nodes"
 
 
 def join_range(low: str, high: str) -> str:

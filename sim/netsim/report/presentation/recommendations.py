@@ -13,7 +13,7 @@ from netsim.core.formatting import (
     join_with_conjunction,
 )
 from netsim.core.messages import message
-from netsim.core.portability import quote_arguments
+from netsim.core.portability import quote_set_options
 from netsim.core.prices import format_monthly_cost
 from netsim.report.messages import render
 from netsim.report.presentation.capacity import choose_max_load_significant_digits
@@ -62,11 +62,6 @@ _JOB_AND_SESSION_EFFECT_FORMATS: tuple[tuple[str, str, str, Callable[[float], st
     ("sessions", "mean_disconnected_s", "Mean time disconnected", format_duration),
     ("sessions", "peak_reconnects_per_s", "Peak reconnects per second", format_number),
 )
-
-
-def list_recommendations(result: ResultData) -> list[RecommendationView]:
-    """Describe the recommended changes: for the verdict, then for each row, then for more load."""
-    return [describe_recommendation(result, each) for each in result.summary.recommendations]
 
 
 def describe_data_loss_hint(result: ResultData) -> str:
@@ -205,7 +200,7 @@ def describe_recommendation(
         title,
         " ".join(notes),
         effects,
-        _format_flags(recommendation.set),
+        quote_set_options(recommendation.set),
         _format_command(result, recommendation.set),
         recommendation.diff,
         bool(recommendation.manual_steps),
@@ -233,16 +228,11 @@ def _describe_caveat(recommendation: Recommendation) -> str:
     return " ".join([*sentences, "Even with this change, the swarm does not recover."])
 
 
-def _format_flags(overrides: Mapping[str, str]) -> str:
-    options = (quote_arguments(f"{key}={value}") for key, value in overrides.items())
-    return " ".join(f"--set {option}" for option in options)
-
-
 def _format_command(result: ResultData, overrides: Mapping[str, str]) -> str:
     """Return the command that repeats a result with a change, or only the change's options."""
     command = result.manifest.command
     if command is None or not command.file:
-        return _format_flags(overrides)
+        return quote_set_options(overrides)
     return command.model_copy(update={"set": {**command.set, **overrides}}).format_for_shell()
 
 

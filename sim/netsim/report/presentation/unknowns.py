@@ -51,8 +51,10 @@ def describe_unknowns(result: ResultData) -> UnknownsView | None:
     unmodeled = summarize_not_modeled(summary.not_modeled)
     gains = join_with_conjunction([_GAIN_BY_UNKNOWN[each] for each in summary.unknowns])
     example = " (3x4 is 3 nodes of 4 CPUs)" if "3x4" in summary.missing_options else ""
+    pronoun = "it" if summary.unknowns == ("load",) else "them"
+    consequence = f"Results that depend on {pronoun} are left out or marked."
     return UnknownsView(
-        scope=f"Unknown: {_name(summary.unknowns)}. {_describe_scope(summary)}",
+        scope=f"Unknown: {_name(summary.unknowns)}. {consequence}",
         request_path=_describe_path(path.detail) if path else "",
         node_losses=list(_list_node_losses(summary)),
         ceilings=_describe_ceilings(summary) if "cpu" in summary.unknowns else [],
@@ -70,11 +72,6 @@ def _describe_path(path: Message) -> str:
 
 def _name(unknowns: Sequence[Unknown]) -> str:
     return join_with_conjunction([_NAME_BY_UNKNOWN[each] for each in unknowns])
-
-
-def _describe_scope(summary: Summary) -> str:
-    pronoun = "it" if summary.unknowns == ("load",) else "them"
-    return f"Results that depend on {pronoun} are left out or marked."
 
 
 def name_assumed(summary: Summary) -> str:

@@ -343,6 +343,11 @@ class UnknownsView(NamedTuple):
     next_gain: str
     next_command: str
 
+    @property
+    def closing_notes(self) -> list[str]:
+        """The sentences before `next_command`."""
+        return [text for text in (self.not_checked, self.not_modeled, self.next_gain) if text]
+
 
 class RunView(NamedTuple):
     """Everything that the terminal, Markdown and HTML reports of a run have in common.

@@ -17,8 +17,9 @@ from netsim.core.metrics import list_metrics
 from netsim.core.stats.compare import MAX_NEGLIGIBLE_RELATIVE_CHANGE
 from netsim.report.messages import render
 from netsim.report.presentation.parts import INCOMPLETE, describe_missing_parts
-from netsim.report.text.layout import format_section, format_table
-from netsim.report.text.markdown import escape_markdown, format_markdown_table
+from netsim.report.presentation.phrases import name_group_nodes
+from netsim.report.text.layout import format_section, format_table, join_sections
+from netsim.report.text.markdown import escape_markdown, format_markdown_list, format_markdown_table
 from netsim.report.text.page import (
     FormattedTable,
     format_command_output,
@@ -75,11 +76,7 @@ def render_comparison_markdown(comparison: ComparisonData) -> str:
     """Render a comparison for a pull request comment or a CI job summary."""
     word, sentence = describe_verdict(comparison)
     inputs = [
-        (
-            change.path,
-            shorten_value(change.a or MISSING_VALUE_TEXT),
-            shorten_value(change.b or MISSING_VALUE_TEXT),
-        )
+        (change.path, *(shorten_value(x or MISSING_VALUE_TEXT) for x in (change.a, change.b)))
         for change in comparison.inputs[:MAX_CHANGED_INPUTS_SHOWN]
     ]
     notes = [
@@ -100,9 +97,9 @@ def render_comparison_markdown(comparison: ComparisonData) -> str:
         f"**{word}** {escape_markdown(sentence)}",
         format_markdown_table(("Input", "Before", "After"), inputs) if inputs else "",
         format_markdown_table(*build_table(comparison, changes)),
-        "\n".join(f"- {escape_markdown(note)}" for note in notes),
+        format_markdown_list(notes),
     )
-    return "\n\n".join(filter(None, blocks)) + "\n"
+    return join_sections(*blocks) + "\n"
 
 
 def describe_header(comparison: ComparisonData) -> str:
@@ -192,9 +189,7 @@ def label_metric(change: MetricChange) -> str:
         caller, _, callee = name.removesuffix(".errors").partition(".")
         return f"error rate of the calls from {caller} to {callee}"
     if owner == "nodes" and change.can_be_regression:
-        return f"CPU usage of {name.removesuffix('-*.cpu')} nodes".replace(
-            " node nodes", " the nodes"
-        )
+        return f"CPU usage of {name_group_nodes(name.removesuffix('-*.cpu'))}"
     labels = {metric.name: metric.label for metric in list_metrics("workload")}
     labels["completion_rate"] = "completion rate"
     is_workload = owner != "failover" and name in labels

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 
 from netsim.analysis.compare.option_result import OptionComparisonData, OptionEffect
 from netsim.core.formatting import (
@@ -13,15 +14,15 @@ from netsim.core.formatting import (
     format_percent,
     join_with_conjunction,
 )
-from netsim.core.prices import HOURS_PER_MONTH, format_monthly_cost
+from netsim.core.prices import format_money
 from netsim.core.stats.intervals import Estimate
 from netsim.report.messages import render
 from netsim.report.presentation.failure_matrix import describe_client_impact
 from netsim.report.presentation.parts import INCOMPLETE, describe_missing_parts
 from netsim.report.presentation.phrases import format_max_load
 from netsim.report.presentation.unknowns import name_assumed
-from netsim.report.text.layout import format_section, wrap
-from netsim.report.text.markdown import escape_markdown, format_markdown_table
+from netsim.report.text.layout import format_section, join_sections, wrap
+from netsim.report.text.markdown import escape_markdown, format_markdown_list, format_markdown_table
 from netsim.report.text.page import FormattedTable, format_command_output, format_notes
 from netsim.report.text.sweep_answer import name_metric
 from netsim.results.schema.failure_matrix import FailureImpact
@@ -65,9 +66,9 @@ def render_options_markdown(comparison: OptionComparisonData) -> str:
         escape_markdown(explain(comparison)),
         format_markdown_table(*build_cost_table(comparison)),
         escape_markdown(explain_cost(comparison)),
-        "\n".join(f"- {escape_markdown(note)}" for note in notes),
+        format_markdown_list(notes),
     ]
-    return "\n\n".join(filter(None, paragraphs)) + "\n"
+    return join_sections(*paragraphs) + "\n"
 
 
 def describe_header(comparison: OptionComparisonData) -> str:
@@ -112,7 +113,7 @@ def _state_cost(comparison: OptionComparisonData, option: OptionEffect) -> str:
     cost = option.monthly_cost_change and option.monthly_cost_change.value
     if not cost:
         return f"{option.name} {verb} {cpus}."
-    money = format_monthly_cost(abs(cost) / HOURS_PER_MONTH, comparison.currency)
+    money = format_money(abs(cost), comparison.currency)
     return f"{option.name} {verb} {cpus} ({'-' if cost < 0 else '+'}{money} a month)."
 
 
@@ -124,16 +125,13 @@ def build_cost_table(comparison: OptionComparisonData) -> FormattedTable:
     """Build a table of each option's CPUs, money and findings. Stored results may lack them."""
     if comparison.cpus is None or not _list_applied(comparison):
         return FormattedTable((), [])
-
-    def format_money(per_month: float) -> str:
-        return format_monthly_cost(per_month / HOURS_PER_MONTH, comparison.currency)
-
+    format_cost = partial(format_money, currency=comparison.currency)
     options = _list_applied(comparison)
     busy = f"{format_number(comparison.busy_cpus.value)} of {format_number(comparison.cpus)}"
     cells = {"Busy CPUs": [busy, *(_format_change(x.cpus_change, _format_cpus) for x in options)]}
     if comparison.monthly_cost is not None:
-        costs = (_format_change(x.monthly_cost_change or Estimate(), format_money) for x in options)
-        cells["Per month"] = [format_money(comparison.monthly_cost), *costs]
+        costs = (_format_change(x.monthly_cost_change or Estimate(), format_cost) for x in options)
+        cells["Per month"] = [format_cost(comparison.monthly_cost), *costs]
     cells["New findings"] = ["", *(str(len(x.findings) or "none") for x in options)]
     names = ["today", *(option.name for option in options)]
     return FormattedTable(("Option", *cells), list(zip(names, *cells.values(), strict=True)))

@@ -5,8 +5,7 @@ from __future__ import annotations
 from netsim.analysis.first_estimate import FirstEstimate
 from netsim.core.formatting import format_group_node, format_rps
 from netsim.network.model.names import parse_resource_name
-from netsim.network.model.resource_labels import resource_label
-from netsim.report.messages import render
+from netsim.report.messages import name_resource
 from netsim.report.text.layout import wrap
 
 
@@ -19,8 +18,5 @@ def render_estimate(estimate: FirstEstimate) -> str:
     elif hostname := estimate.hostnames.get(parts.site):
         name = parts.rename_site(hostname)
     full_rps = estimate.load_rps / estimate.busiest.utilization
-    text = (
-        f"with even balancing, about {format_rps(full_rps)} fill the "
-        f"{render(resource_label(name))}."
-    )
+    text = f"with even balancing, about {format_rps(full_rps)} fill the {name_resource(name)}."
     return wrap(f"Estimate before simulating: {text}", "")

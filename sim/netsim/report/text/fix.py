@@ -21,7 +21,7 @@ from netsim.core.formatting import (
     join_with_conjunction,
 )
 from netsim.core.grouping import group_by_key
-from netsim.core.portability import quote_arguments
+from netsim.core.portability import quote_set_options
 from netsim.core.prices import format_monthly_cost
 from netsim.report.messages import render
 from netsim.report.presentation.case_names import format_failure_condition
@@ -132,10 +132,7 @@ def _list_steps(steps: Sequence[FixChange]) -> Iterator[str]:
             effect = f"{_format_figure(use.before)} -> {_format_figure(use.after)}"
             yield wrap(f"{_describe_goal(use.goal)}: {effect}", _DETAIL_INDENT)
         if isinstance(step, ManualStep) and not step.add:  # A whole service would fill the screen.
-            flags = (
-                f"--set {quote_arguments(f'{key}={value}')}" for key, value in step.set.items()
-            )
-            yield _DETAIL_INDENT + " ".join(flags)
+            yield _DETAIL_INDENT + quote_set_options(step.set)
 
 
 def _describe_goal(goal: GoalName) -> str:

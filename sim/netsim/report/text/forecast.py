@@ -9,7 +9,7 @@ from datetime import date, timedelta
 from netsim.analysis.plan.forecast import MAX_MONTHS
 from netsim.analysis.plan.result import Forecast, ForecastStep, PlanData, Runway, add_months
 from netsim.core.formatting import format_count, format_percent, format_rps, join_with_conjunction
-from netsim.core.prices import HOURS_PER_MONTH, format_monthly_cost
+from netsim.core.prices import format_money
 from netsim.report.messages import render
 from netsim.report.presentation.defaults import list_default_notes
 from netsim.report.presentation.limits import format_factor, label_limit
@@ -229,9 +229,7 @@ class ForecastText:
         return format_max_load(runway.factor.map_increasing(lambda x: x * self.forecast.load_rps))
 
     def _format_cost(self, step: ForecastStep) -> str:
-        return format_monthly_cost(
-            step.monthly_cost and step.monthly_cost / HOURS_PER_MONTH, self.plan.currency
-        )
+        return format_money(step.monthly_cost, self.plan.currency)
 
     def _format_full(self, factor: float | None) -> str:
         if not factor:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import textwrap
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from itertools import chain, repeat
 
 from netsim.report.hostnames import copy_result_with_node_hostnames
@@ -45,13 +45,7 @@ def render_run_markdown(result: ResultData) -> str:
         paragraphs.append(f"### {title} ({escape_markdown(scope)})" if scope else f"### {title}")
         paragraphs += map(_format_block, blocks)
     if view.unknowns:
-        paragraphs += map(
-            escape_markdown,
-            filter(
-                None,
-                [view.unknowns.not_checked, view.unknowns.not_modeled, view.unknowns.next_gain],
-            ),
-        )
+        paragraphs += map(escape_markdown, view.unknowns.closing_notes)
         paragraphs.append(_format_block(UnwrappedCommandText(view.unknowns.next_command)))
     paragraphs += [f"**Warning:** {escape_markdown(render(each))}" for each in result.warnings]
     return "\n\n".join(paragraphs) + "\n"
@@ -93,6 +87,11 @@ def format_markdown_table(
     rule = ["--:" if index in right else "---" for index in range(len(header))]
     lines = (" | ".join(map(escape_markdown, row)) for row in (header, rule, *rows))
     return "\n".join(f"| {line} |" for line in lines)
+
+
+def format_markdown_list(notes: Iterable[str]) -> str:
+    """Format sentences as a bulleted list."""
+    return "\n".join(f"- {escape_markdown(note)}" for note in notes)
 
 
 def escape_markdown(text: str) -> str:

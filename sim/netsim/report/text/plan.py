@@ -16,9 +16,8 @@ from netsim.core.formatting import (
     join_with_conjunction,
 )
 from netsim.core.grouping import group_by_key
-from netsim.core.prices import HOURS_PER_MONTH, format_monthly_cost
-from netsim.network.model.resource_labels import resource_label
-from netsim.report.messages import render
+from netsim.core.prices import format_money, format_monthly_cost
+from netsim.report.messages import name_resource, render
 from netsim.report.presentation.capacity import describe_slowdowns_of_kind
 from netsim.report.presentation.phrases import drop_period, format_headroom, join_range, to_sentence
 from netsim.report.text.forecast import ForecastText, name_tolerated_failures
@@ -59,9 +58,11 @@ def render_plan_text(
     ]
     manifest = plan.manifest
     search = (
-        f"POINTS ({format_count(manifest.runs, 'run')} in {format_duration(manifest.wall_s)}, "
+        f"({format_count(manifest.runs, 'run')} in {format_duration(manifest.wall_s)}, "
         f"seed {manifest.seed}, engine {manifest.engine})"
     )
+    points = build_table(plan)
+    candidates = build_candidate_table(plan, verbose=verbose)
     return format_command_output(
         describe_header(plan),
         format_section("THRESHOLDS", *thresholds),
@@ -71,15 +72,8 @@ def render_plan_text(
             *(wrap(each, "  - ") for each in list_plan_changes(plan)),
             format_diff(plan.diff),
         ),
-        format_section(search, build_table(plan).format(right=(0, 2)))
-        if verbose and plan.points
-        else "",
-        format_section(
-            search.replace("POINTS", "CANDIDATES"),
-            build_candidate_table(plan, verbose=verbose).format(right=(1, 2, 3)),
-        )
-        if plan.candidates
-        else "",
+        format_section(f"POINTS {search}", points.format(right=(0, 2))) if verbose else "",
+        format_section(f"CANDIDATES {search}", candidates.format(right=(1, 2, 3))),
         format_notes(list_plan_notes(plan)),
         verdict=describe_verdict(plan),
         report_path=report_path,
@@ -146,7 +140,7 @@ def describe_verdict(plan: PlanData) -> tuple[str, str]:
         failures = _describe_tolerated_node_failures(plan)
         if plan.machine is None:
             return "FAIL", f"No machine type in the catalog passes{failures}."
-        cost = _format_cost(plan, plan.monthly_cost)
+        cost = format_money(plan.monthly_cost, plan.currency)
         answer = f"{plan.count} x {plan.machine} for {cost} per month{after_changes}"
         return "PASS", f"Cheapest{failures}: {answer}."
     if plan.status == "found":
@@ -204,7 +198,11 @@ def list_plan_key_figures(plan: PlanData) -> Iterator[tuple[str, str, str]]:
         )
     if best := next((each for each in plan.candidates if each.status == "pass"), None):
         yield "Cheapest", f"{best.count} x {best.machine}", ""
-        yield "Cost", f"{_format_cost(plan, best.monthly_cost)} per month", "this node group only"
+        yield (
+            "Cost",
+            f"{format_money(best.monthly_cost, plan.currency)} per month",
+            "this node group only",
+        )
         yield "Headroom", _format_headroom(best), "estimated"
     elif summary.value is not None:
         detail = _compare_to_current_scenario(plan)
@@ -259,7 +257,7 @@ def build_candidate_table(plan: PlanData, *, verbose: bool = True) -> FormattedT
         (
             each.machine,
             str(each.count),
-            _format_cost(plan, each.monthly_cost),
+            format_money(each.monthly_cost, plan.currency),
             _format_headroom(each),
             f"{each.status.upper()}: "
             + ", ".join(filter(None, _explain_plan_point_pass_or_fail(plan, each)))
@@ -271,10 +269,6 @@ def build_candidate_table(plan: PlanData, *, verbose: bool = True) -> FormattedT
     if not verbose and "pass" in statuses:
         rows = rows[: statuses.index("pass") + 1 + MAX_MORE_EXPENSIVE_CANDIDATES]
     return FormattedTable(("Machine", "Nodes", "Cost/month", "Headroom", "Result"), rows)
-
-
-def _format_cost(plan: PlanData, monthly_cost: float | None) -> str:
-    return format_monthly_cost(monthly_cost and monthly_cost / HOURS_PER_MONTH, plan.currency)
 
 
 def _format_headroom(candidate: PlanCandidate) -> str:
@@ -305,7 +299,7 @@ def _explain_plan_point_pass_or_fail(plan: PlanData, point: PlanPoint) -> tuple[
 
 
 def _name_bottleneck(plan: PlanData, point: PlanPoint) -> str:
-    label = render(resource_label(point.bottleneck or ""))
+    label = name_resource(point.bottleneck or "")
     return replace_node_names(label, plan.hostnames | point.hostnames)
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import shlex
 from collections.abc import Iterator, Sequence
 
 from netsim.analysis.plan.result import (
@@ -14,7 +13,8 @@ from netsim.analysis.plan.result import (
 )
 from netsim.core.file_patch import format_apply_command
 from netsim.core.formatting import format_count, format_rps, join_with_conjunction
-from netsim.core.prices import HOURS_PER_MONTH, format_monthly_cost
+from netsim.core.portability import quote_set_options
+from netsim.core.prices import format_money
 from netsim.core.stats.intervals import Estimate
 from netsim.report.messages import render
 from netsim.report.presentation.case_names import format_failure_condition
@@ -261,8 +261,8 @@ class PurchaseText:
         steps = self.purchase.steps
         for number, step in enumerate(steps, 1):
             if not step.is_in_patch:
-                values = [shlex.quote(f"{path}={value}") for path, value in step.set.items()]
-                shown = " ".join(f"--set {each}" for each in values[:MAX_NAMED_CHANGES])
+                values = list(step.set.items())
+                shown = quote_set_options(dict(values[:MAX_NAMED_CHANGES]))
                 more = " (plan.json has the rest)" if values[MAX_NAMED_CHANGES:] else ""
                 yield (
                     f"The patch lacks step {number}. Make it by hand, and then state it in the "
@@ -297,12 +297,8 @@ class PurchaseText:
         return format_command_output(
             f"{self.plan.scenario.name}: plan for {self.goal}",
             format_section("PLAN", *steps),
-            format_section(
-                "ORDER", order.format(), *(wrap(x, "  ") for x in self.list_order_notes())
-            )
-            if order.rows
-            else "",
-            format_section("WORST FAILURE", failures.format()) if failures.rows else "",
+            format_section("ORDER", order.format(), *map(wrap, self.list_order_notes())),
+            format_section("WORST FAILURE", failures.format()),
             format_notes(notes or list(self.list_notes())),
             format_section("TO APPLY", f"  {apply}") if apply else "",
             format_section("TO VERIFY", f"  {command}") if verbose and command else "",
@@ -311,7 +307,7 @@ class PurchaseText:
         )
 
     def _format_cost(self, monthly_cost: float) -> str:
-        return _format_cost(monthly_cost, self.plan.currency)
+        return format_money(monthly_cost, self.plan.currency)
 
     def _rename(self, text: str) -> str:
         return replace_node_names(text, self.plan.hostnames)
@@ -324,7 +320,7 @@ def describe_stage(purchase: Purchase, currency: str | None) -> str:
     parts = [format_count(free, "free change")] if free else []
     if order:
         cost = purchase.monthly_cost
-        price = "" if cost is None else f", for {_format_cost(cost, currency)} more a month"
+        price = "" if cost is None else f", for {format_money(cost, currency)} more a month"
         parts.append(describe_order(order, currency) + price)
     title = _STAGE_TITLES[purchase.stage or "calculated"]
     return f"{title}: {' and '.join(parts) or 'nothing has to change'}."
@@ -343,16 +339,12 @@ def describe_order(order: Sequence[OrderLine], currency: str | None) -> str:
 
 def _describe_machines(line: OrderLine, currency: str | None) -> str:
     unit = line.unit_monthly_cost
-    price = "" if unit is None else f" at {_format_cost(unit, currency)}"
+    price = "" if unit is None else f" at {format_money(unit, currency)}"
     return f"{line.quantity} x {_name_type(line)}{price}"
 
 
 def _name_type(line: OrderLine) -> str:
     return line.machine or format_count(line.cores, "CPU")
-
-
-def _format_cost(monthly_cost: float, currency: str | None) -> str:
-    return format_monthly_cost(monthly_cost / HOURS_PER_MONTH, currency)
 
 
 def _format_max_load(rps: Estimate | None) -> str:

@@ -298,10 +298,6 @@ def _format_assumed_value(row: AssumptionRow, *, verbose: bool) -> str:
     return f"{row.assumed} (could be {row.plausible})" if verbose and row.plausible else row.assumed
 
 
-def _mention_hidden(count: int) -> list[str]:
-    return [f"Use -v to see {count} more."] if count else []
-
-
 def _list_capacity_section_content(
     view: RunView, workload: WorkloadMetrics | None, summary: Summary
 ) -> Iterator[SectionContentBlock]:
@@ -500,7 +496,8 @@ def _list_findings(
         if similar and not verbose:
             title += f" (+{similar} similar)"
         yield ListEntry("", title, details)
-    yield from _mention_hidden(len(findings) - len(shown) if shown else 0)
+    if 0 < len(shown) < len(findings):
+        yield f"Use -v to see {len(findings) - len(shown)} more."
 
 
 def _list_not_modeled(result: ResultData, *, verbose: bool) -> list[SectionContentBlock]:

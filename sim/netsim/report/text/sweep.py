@@ -29,14 +29,13 @@ from netsim.core.formatting import (
 from netsim.core.grouping import group_by_key
 from netsim.core.prices import format_monthly_cost
 from netsim.core.stats.intervals import Estimate
-from netsim.network.model.resource_labels import resource_label
-from netsim.report.messages import render
+from netsim.report.messages import name_resource, render
 from netsim.report.presentation.findings import list_findings
 from netsim.report.presentation.parts import INCOMPLETE, describe_missing_parts
 from netsim.report.presentation.phrases import format_max_load, format_rps_range
 from netsim.report.presentation.verdict import format_measured_threshold_value
-from netsim.report.text.layout import format_section, wrap
-from netsim.report.text.markdown import escape_markdown, format_markdown_table
+from netsim.report.text.layout import format_section, join_sections, wrap
+from netsim.report.text.markdown import escape_markdown, format_markdown_list, format_markdown_table
 from netsim.report.text.page import (
     FormattedTable,
     format_command_output,
@@ -126,10 +125,10 @@ def render_sweep_markdown(sweep: SweepData) -> str:
         f"## netsim sweep: {escape_markdown(describe_header(sweep))}",
         format_markdown_table(columns, [rows[index] for index in shown]),
         escape_markdown(explain_changes(sweep)),
-        "\n".join(f"- {escape_markdown(reason)}" for reason in reasons),
+        format_markdown_list(reasons),
         f"points.csv has all {len(rows):,} points." if len(shown) < len(rows) else "",
     ]
-    return "\n\n".join(filter(None, paragraphs)) + "\n"
+    return join_sections(*paragraphs) + "\n"
 
 
 def _list_reasons(points: Sequence[SweepPoint]) -> list[str]:
@@ -200,7 +199,7 @@ def explain_point(point: SweepPoint) -> str:
         if each.status == point.result
     ]
     utilization = point.get_number(UTILIZATION_METRIC) or 0.0
-    resource = render(resource_label(str(point.metrics.get("bottleneck.resource"))))
+    resource = name_resource(str(point.metrics.get("bottleneck.resource")))
     if sentences and utilization >= BUSY_UTILIZATION and resource not in "".join(sentences):
         sentences.append(f"The {resource} is {format_percent(utilization, 2)} utilized.")
     return " ".join(sentences)

@@ -180,11 +180,7 @@ def _format_next_step(unknowns: UnknownsView | None) -> str:
     """Return what was not checked, and the command that gives more of the answer."""
     if unknowns is None:
         return ""
-    lines = [
-        wrap(text, "")
-        for text in (unknowns.not_checked, unknowns.not_modeled, unknowns.next_gain)
-        if text
-    ]
+    lines = [wrap(text, "") for text in unknowns.closing_notes]
     return "\n".join([*lines, f"  {unknowns.next_command}"])
 
 
