@@ -7,6 +7,7 @@ from itertools import pairwise
 
 from netsim.core.criteria import MAX_NEGLIGIBLE_FAILURES
 from netsim.network.model.names import parse_resource_name, parse_task_name
+from netsim.network.model.resource_labels import label_busiest, resource_label
 from netsim.report.presentation.matrix_figures import format_failures
 from netsim.results.figures.layers import list_network_times, sum_latency_by_network_layer
 from netsim.results.figures.tables import build_service_table_rows
@@ -52,8 +53,9 @@ def _check_parts(result: ResultData) -> Iterator[str]:
         if _exceeds(sum(cause.share or 0 for cause in event.causes), 1):
             yield f"part: the causes of {name} have over 100%"
         services = event.series.services if event.series else {}
-        for service in services.keys() - callees:  # A request can make several calls.
-            errors = services[service]
+        for service, errors in services.items():
+            if errors.has_calls or service in callees:  # A request can make several calls.
+                continue
             if _exceeds(errors.failed, failed) or _exceeds(errors.outage_s, outage_s):
                 yield f"part: {service} has {errors.failed} in {errors.outage_s} s of {name}"
         if not outage_s or result.sessions:  # Other phases cover a recovery or a disconnection.
@@ -127,6 +129,12 @@ def _check_busiest(result: ResultData) -> Iterator[str]:
         link = result.all_resources.get(domain.link or "")
         if link and _exceeds(link.utilization.value, domain.link_utilization.value):
             yield f"busiest: {domain.link} exceeds the busiest link of {domain.name}"
+        if domain.link and busiest and not result.bottleneck.period_s:
+            own, top = domain.link_utilization.value, result.bottleneck.utilization.value
+            label = label_busiest(result.bottleneck.resource, result.bottleneck.tied)
+            is_named = label == resource_label(domain.link)
+            if is_named and (_exceeds(own, top) or _exceeds(top, own)):
+                yield f"busiest: {domain.link} is at {own} and at {top}"
 
 
 def _check_counts(result: ResultData) -> Iterator[str]:

@@ -2,7 +2,8 @@
 
 import pytest
 
-from netsim.network.model.resource_labels import resource_label
+from netsim.network.model.resource_labels import label_busiest, resource_label
+from netsim.report.messages import render
 
 
 @pytest.mark.parametrize(
@@ -39,3 +40,17 @@ def test_label_identifies_kind_and_owner_from_name(name: str, code: str, params:
     label = resource_label(name)
 
     assert (label.code, label.params) == (f"resource.{code}", params)
+
+
+@pytest.mark.parametrize(
+    ("tied", "label"),
+    [
+        ("switch/f.up1 switch/f.up2", "uplink from rack f to the spine"),
+        ("switch/f.up1 switch/d.up2", "uplink from the busiest rack to the spine"),
+        ("app-1/cpu app-2/cpu", "CPU on the busiest node"),
+        ("api.1/workers api.2/workers", "worker pool of api"),
+        ("app-1/cpu api.2/workers", "CPU on app-1 (another in some runs)"),
+    ],
+)
+def test_mean_of_the_busiest_is_not_given_to_one_of_them(tied: str, label: str) -> None:
+    assert render(label_busiest(tied.split()[0], tied.split())) == label

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 
 from netsim.core.messages import Message, message
 from netsim.network.devices.switch import (
@@ -16,6 +17,9 @@ from netsim.network.model.names import parse_resource_name
 _SWITCH_LINK_PATTERN = re.compile(
     rf"switch/(?P<domain>.+)\."
     rf"(?P<direction>{DIRECTION_UPLINK}|{DIRECTION_DOWNLINK}|{DIRECTION_WAN})\d*"
+)
+_CODES_WITH_OPTIONAL_PLACE = tuple(
+    f"resource.{name}" for name in ("cpu", "nic_tx", "nic_rx", "switch_port", "switch_link")
 )
 
 
@@ -71,3 +75,24 @@ def resource_label(name: str) -> Message:
         "pool": message("resource.connection_pool", client=service),
     }
     return labels.get(device) or message("resource.other", name=name)
+
+
+def label_busiest(name: str, tied: Sequence[str]) -> Message:
+    """Return a label for the mean of each run's busiest resource. `tied` has them, if they differ.
+
+    That mean is above the figure of each single one, so the label names no node, rack or site.
+    """
+    label = resource_label(name)
+    labels = {resource_label(each) for each in tied}
+    if len(labels) < 2:
+        return label
+    if {_drop_place(each) for each in labels} == {_drop_place(label)}:
+        return _drop_place(label)
+    return message("resource.one_of_several", label=label)
+
+
+def _drop_place(label: Message) -> Message:
+    if label.code not in _CODES_WITH_OPTIONAL_PLACE:
+        return label
+    place = "domain" if "domain" in label.params else "node"
+    return Message(code=label.code, params={**label.params, place: ""})

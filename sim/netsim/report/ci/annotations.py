@@ -12,8 +12,9 @@ from typing import Any, NamedTuple
 from urllib.parse import quote
 
 from netsim.core.formatting import format_percent
+from netsim.network.model.resource_labels import label_busiest
 from netsim.report.hostnames import copy_result_with_node_hostnames
-from netsim.report.messages import name_resource, render
+from netsim.report.messages import render
 from netsim.report.presentation.parts import describe_missing_parts
 from netsim.report.presentation.verdict import (
     describe_verdict,
@@ -108,7 +109,7 @@ def _list_annotations(result: ResultData) -> Iterator[SourceAnnotation]:
         yield SourceAnnotation("internal-error", "error", text, result.source, 0)
     busiest = result.bottleneck
     if busiest.resource is not None:
-        label = name_resource(busiest.resource)
+        label = render(label_busiest(busiest.resource, busiest.tied))
         text = f"Busiest resource: {label}, {format_percent(busiest.utilization.value, 2)} utilized"
         yield SourceAnnotation(
             "bottleneck", "note", text, result.source, busiest.line, busiest.column

@@ -12,6 +12,7 @@ import jinja2
 from markupsafe import Markup
 
 from netsim.core.prices import format_money
+from netsim.network.model.resource_labels import label_busiest
 from netsim.report import messages
 from netsim.report.html.charts import create_figure, list_data_points, shorten_name
 from netsim.report.html.network_layers import get_layer_style
@@ -99,6 +100,7 @@ def _create_environment() -> jinja2.Environment:
         one_run=get_timeline,
         timeline=lay_out_timeline,
         money=format_money,
+        label_busiest=label_busiest,
         error_label=get_error_label,
         layer_style=get_layer_style,
         gauge_label=LABEL_BY_GAUGE.get,

@@ -10,7 +10,13 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import NamedTuple
 
-from netsim.core.formatting import format_duration, format_number, format_percent, format_rps
+from netsim.core.formatting import (
+    format_count,
+    format_duration,
+    format_number,
+    format_percent,
+    format_rps,
+)
 from netsim.report.html import charts
 from netsim.report.html.utilization import format_resource_label
 from netsim.report.presentation.phrases import format_seconds, round_to_two_digits
@@ -250,9 +256,13 @@ def list_strips(series: EventSeries, time: Axis) -> list[Strip]:
             lefts, rights, _ = zip(*group, strict=True)
             if opacity:
                 periods.append((lefts[0], round(rights[-1] - lefts[0], 1), opacity))
-        length = "to the end" if errors.is_ongoing else f"for {format_seconds(errors.outage_s)}"
-        peak = format_percent(_get_peak(errors.error_rate), 2)
-        text = f"{round_to_two_digits(errors.failed):,.0f} failed; over 1% {length}, up to {peak}"
+        noun = "call" if errors.has_calls else "request"
+        text = f"{format_count(round_to_two_digits(errors.failed), noun)} failed"
+        if errors.is_ongoing:
+            text += "; over 1% to the end"
+        elif not errors.has_calls:  # Only the clients have an error duration.
+            text += f"; over 1% for {format_seconds(errors.outage_s)}"
+        text += f"; up to {format_percent(_get_peak(errors.error_rate), 2)}"
         strips.append(Strip(name, text, periods))
     return strips
 

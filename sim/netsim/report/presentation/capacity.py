@@ -19,8 +19,8 @@ from netsim.core.formatting import (
 )
 from netsim.core.grouping import group_by_key
 from netsim.network.model.names import parse_resource_name
-from netsim.network.model.resource_labels import resource_label
-from netsim.report.messages import name_resource, render
+from netsim.network.model.resource_labels import label_busiest, resource_label
+from netsim.report.messages import render
 from netsim.report.presentation.causes import describe_failures_without_event
 from netsim.report.presentation.guesses import describe_fact
 from netsim.report.presentation.phrases import (
@@ -205,8 +205,15 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
                 detail = f"throttled in {format_percent(throttled, 2)} of CFS periods {load}"
         if summary.capacity.cause.code == CauseCode.CONNTRACK:
             detail = _qualify_table_usage(summary, detail)
-        is_tied = bool(busiest.tied) and name == resource_label(busiest.resource or "")
-        return KeyFigure("Bottleneck", _name_busiest(render(name), is_tied=is_tied), detail)
+        if name == resource_label(busiest.resource or ""):
+            name = label_busiest(busiest.resource or "", busiest.tied)
+        return KeyFigure("Bottleneck", render(name), detail)
+    return _describe_busiest_resource(result)
+
+
+def _describe_busiest_resource(result: ResultData) -> KeyFigure | None:
+    summary = result.summary
+    busiest = result.bottleneck
     always_fails = summary.capacity is not None and summary.capacity.factor.value == 0
     if busiest.resource is None or not result.workload_metrics or always_fails:
         return None
@@ -215,13 +222,8 @@ def describe_bottleneck(result: ResultData) -> KeyFigure | None:
         detail = _qualify_table_usage(summary, detail)
     if busiest.period_s is not None:
         detail = f"{detail} while there is traffic"
-    label = _name_busiest(name_resource(busiest.resource), is_tied=bool(busiest.tied))
+    label = render(label_busiest(busiest.resource, busiest.tied))
     return KeyFigure("Busiest resource", label, detail)
-
-
-def _name_busiest(label: str, *, is_tied: bool) -> str:
-    """Keep the figure of each run's busiest resource from being taken for that of the named one."""
-    return f"{label} (another in some runs)" if is_tied else label
 
 
 def _describe_imbalance(capacity: Capacity, load_rps: float) -> KeyFigure:

@@ -32,7 +32,7 @@ from netsim.report.presentation.view import (
     RecommendationView,
 )
 from netsim.results.figures.capacity import is_load_within_max_load_range
-from netsim.results.figures.failures import find_shown_row
+from netsim.results.figures.failures import find_shown_row, is_lower_bound
 from netsim.results.figures.workloads import MAX_NEGLIGIBLE_ERROR_RATE
 from netsim.results.impact.outcome import is_missed
 from netsim.results.problems import list_simulated_problems
@@ -326,7 +326,7 @@ def _iter_recommendation_effects(
     if needs_count and before.failed_requests is not None and after.failed_requests is not None:
         extent = " (its first batches)" if recommendation.is_partial else ""
         # The figure of such a row is extrapolated to half an hour.
-        period = " in the simulated time" if row and row.is_ongoing else ""
+        period = " in the simulated time" if row and is_lower_bound(row) else ""
         extent += " (approximate)" if recommendation.is_approximate else ""
         yield RecommendationEffect(
             f"Failed requests{period}{condition}{extent}",

@@ -224,6 +224,7 @@ def _iter_service_errors(
         errors = ServiceErrors(
             failed=failed,
             outage_s=outage_s,
+            has_calls=bool(calls),
             is_ongoing=bool(is_failing[:, np.flatnonzero(ended)[-1]].any()),
             error_rate=grid.to_series(_divide(counts.failed.sum(axis=0), ended)),
         )
