@@ -28,18 +28,23 @@ def list_lost(old, new, path=""):
     return [] if old == new else [path]
 
 
+COMMITS = ("a496193b", "e30f45b6", "9767af56")
+#: What each commit could write, apart from a plan, which has several forms.
+TYPE_BY_NAME = {
+    "result/result.json": "Result",
+    "sweep/sweep.json": "Sweep",
+    "fix.json": "Fix",
+    "comparison.json": "Comparison",
+}
 TYPE_BY_DOCUMENT = {
-    "a496193b/result/result.json": "Result",
-    "e30f45b6/result/result.json": "Result",
-    "e30f45b6/sweep/sweep.json": "Sweep",
+    **{f"{commit}/{name}": kind for name, kind in TYPE_BY_NAME.items() for commit in COMMITS},
+    "a496193b/plan.json": "Plan",
     "e30f45b6/plan.json": "Plan",
-    "e30f45b6/fix.json": "Fix",
-    "e30f45b6/comparison.json": "Comparison",
-    "9767af56/comparison.json": "Comparison",
-    "9767af56/options.json": "OptionComparison",
     "9767af56/purchase.json": "Plan",
     "9767af56/forecast.json": "Plan",
+    "9767af56/options.json": "OptionComparison",
 }
+ANSWERS = [file for file, kind in TYPE_BY_DOCUMENT.items() if kind != "Result"]
 
 
 @pytest.mark.parametrize("file", TYPE_BY_DOCUMENT)
@@ -53,8 +58,8 @@ def test_document_opens_whole(file):
 
 
 @pytest.mark.slow
-@pytest.mark.sample(every=3)
-@pytest.mark.parametrize("file", [*list(TYPE_BY_DOCUMENT)[2:], "9767af56/verification.json"])
+@pytest.mark.sample(every=4)
+@pytest.mark.parametrize("file", [*ANSWERS, "9767af56/verification.json"])
 def test_saved_answer_gets_the_same_report_again(file, tmp_path):
     page = Path(netsim.load_result(STORED / file).save(tmp_path)[-1])
     saved = page.read_bytes()
@@ -117,13 +122,14 @@ def list_lost_keys(old, new, path=""):
 def test_answer_keeps_its_keys(name, command, monkeypatch):
     """Users' programs read these, so today's must have the same form."""
     monkeypatch.chdir(STORED)
-    stored = json.loads((STORED / f"e30f45b6/{name}.json").read_text(encoding="utf-8"))
+    answer = invoke_json(command)
 
-    assert list_lost_keys(stored, invoke_json(command)) == []
+    for file in STORED.glob(f"*/{name}.json"):
+        assert list_lost_keys(json.loads(file.read_text(encoding="utf-8")), answer) == [], file
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("commit", ["a496193b", "e30f45b6"])
+@pytest.mark.parametrize("commit", COMMITS)
 def test_result_gets_a_report(commit, tmp_path):
     result = invoke(f"report '{STORED / commit / 'result'}' -o '{tmp_path}'")
 
@@ -131,17 +137,19 @@ def test_result_gets_a_report(commit, tmp_path):
     assert "users.errors" in (tmp_path / "report.html").read_text(encoding="utf-8")
 
 
-def test_scenario_opens_with_a_host_profile(tmp_path):
-    for file in ("a496193b/scenario.yaml", "e30f45b6/profile.yaml"):
-        (tmp_path / file.partition("/")[2]).write_bytes((STORED / file).read_bytes())
+@pytest.mark.parametrize("commit", COMMITS)
+def test_scenario_opens_with_a_host_profile(commit, tmp_path):
+    shutil.copy(STORED / "a496193b/scenario.yaml", tmp_path)
+    shutil.copy(STORED / commit / "profile.yaml", tmp_path)
 
     scenario = netsim.load(tmp_path / "scenario.yaml", {"nodes.app.profile": "profile.yaml"})
 
     assert len(build_model(scenario).tasks) == 2
 
 
-def test_imported_scenario_opens_and_keeps_an_edit_in_a_new_import(tmp_path):
-    shutil.copytree(STORED / "e30f45b6/imported", tmp_path, dirs_exist_ok=True)
+@pytest.mark.parametrize("commit", ["e30f45b6", "9767af56"])
+def test_imported_scenario_opens_and_keeps_an_edit_in_a_new_import(commit, tmp_path):
+    shutil.copytree(STORED / commit / "imported", tmp_path, dirs_exist_ok=True)
     file = tmp_path / "imported.yaml"
     assert sum(each.is_share for each in netsim.load(file).assumptions) == 2
     edited = file.read_text().replace("- {to: auth}", "#")
@@ -153,18 +161,27 @@ def test_imported_scenario_opens_and_keeps_an_edit_in_a_new_import(tmp_path):
     assert sum(each.is_share for each in scenario.assumptions) == 1
 
 
-def test_sweep_file_opens():
-    points = read_sweep_file(STORED / "a496193b/sweep.yaml").list_parameter_combinations()
+@pytest.mark.parametrize("commit", ["a496193b", "9767af56"])
+def test_sweep_file_has_the_points_that_its_release_simulated(commit):
+    stored = json.loads((STORED / commit / "sweep/sweep.json").read_text(encoding="utf-8"))
 
-    assert points == [{"services.web.replicas": "1"}, {"services.web.replicas": "2"}]
+    points = read_sweep_file(STORED / commit / "sweep.yaml").list_parameter_combinations()
+
+    assert points == [each["values"] for each in stored["points"]]
 
 
-def test_recording_opens():
-    stored = json.loads((STORED / "e30f45b6/recording/swarm.json").read_text(encoding="utf-8"))
+def test_sweep_file_with_variants_opens():
+    assert len(read_sweep_file(STORED / "e30f45b6/sweep.yaml").list_parameter_combinations()) == 5
 
-    assert list(read_recording(STORED / "e30f45b6/recording").swarm.services) == list(
-        stored["services"]
-    )
+
+@pytest.mark.parametrize("commit", COMMITS)
+def test_recording_opens(commit):
+    stored = json.loads((STORED / commit / "recording/swarm.json").read_text(encoding="utf-8"))
+
+    recording = read_recording(STORED / commit / "recording")
+
+    assert list(recording.swarm.services) == list(stored["services"])
+    assert recording.traffic is not None
 
 
 @pytest.mark.parametrize(
