@@ -4,6 +4,7 @@ import pytest
 import yaml
 
 import netsim
+from netsim.report.messages import render
 
 PROBE = {"healthcheck": {"test": ["CMD", "grpc_health_probe", "-addr=:9000"]}}
 LIKELY = {"image": "example/api-grpc"}
@@ -84,9 +85,94 @@ def test_weak_sign_is_a_guess_that_either_value_settles(write_stack, api, values
     "api", [{"environment": {"PORT": 50051}}, {"ports": ["${API_GRPC_PORT:-9000}"]}]
 )
 def test_server_without_a_caller_is_likely_called_by_the_only_entry(write_stack, api):
-    calls = netsim.import_stack(write_stack({}, api)).service_calls
+    assert list_calls(write_stack({}, api)) == [("web", "api", "likely")]
 
-    assert [(x.source, x.to, x.grpc_sign) for x in calls] == [("web", "api", "likely")]
+
+def write_files(folder, texts):
+    for name, text in texts.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(text)
+
+
+def list_calls(stack):
+    return [(x.source, x.to, x.grpc_sign) for x in netsim.import_stack(stack).service_calls]
+
+
+GO_CLIENT = "conn := grpc.Dial(address)\nstock := pb.NewStockServiceClient(conn)"
+GO_SERVER = "pb.RegisterStockServiceServer(grpc.NewServer(), &server{})"
+PROTO = {"proto/stock.proto": "service StockService {}"}
+
+
+@pytest.mark.parametrize(
+    ("suffix", "client", "server"),
+    [
+        ("go", GO_CLIENT, GO_SERVER),
+        ("py", "s_pb2_grpc.StockStub(channel)", "s_pb2_grpc.add_StockServicer_to_server(a, b)"),
+        ("java", "StockGrpc.newBlockingStub(c);", "class A extends StockGrpc.StockImplBase {"),
+        ("kt", "StockGrpcKt.StockCoroutineStub(c)", "class A : StockCoroutineImplBase() {"),
+        ("cs", "AddGrpcClient<Stock.StockClient>(o)", "class A : Stock.StockBase"),
+        ("js", "new p.Stock(at, grpc.credentials.createSsl())", "s.addService(p.Stock.service, a)"),
+        ("ts", "this.grpc.getService<StockServiceClient>(NAME)", "@GrpcMethod('StockService')"),
+        ("rs", "use tonic; StockClient::connect(at)", "add_service(StockServer::new(a))"),
+        ("rb", "GRPC; Shop::Stock::Stub.new(at)", "class A < Shop::Stock::Service"),
+        ("cc", "grpc::Channel c; Stock::NewStub(c);", "class A : public Stock::Service {"),
+    ],
+)
+def test_stub_in_source_code_shows_the_call(write_stack, tmp_path, suffix, client, server):
+    files = {f"shop/src/a/b/c/d/e/main.{suffix}": client, f"store/main.{suffix}": server}
+    write_files(tmp_path, PROTO | files | {f"{x}/Dockerfile": "FROM a" for x in ("shop", "store")})
+
+    stack = write_stack({}, {"build": "store"}, {"build": "shop"})
+
+    assert list_calls(stack) == [("web", "api", "clear")]
+
+
+def test_services_of_one_build_own_the_folders_with_their_names(write_stack, tmp_path):
+    files = {"cmd/api-service/main.go": GO_CLIENT, "internal/other/rpc.go": GO_SERVER}
+    files["cmd/web/main.go"] = "grpc.Dial(a); pb.NewApiClient(conn)"
+    write_files(tmp_path, files | {"go.mod": "grpc", "api.proto": "service Api {}"})
+
+    scenario = netsim.load(write_stack({}))
+
+    calls = [scenario.services[name].calls[0] for name in ("web", "api")]
+    assert [(x.to.name, x.client) for x in calls] == [("api", "grpc"), ("other", "grpc")]
+    assert [each.subject for each in scenario.call_guesses] == ["web"]  # No code implements Api.
+    (path,) = (each for each in scenario.findings if each.code == "request-path")
+    assert "other" in render(path.detail)
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"api/stock_grpc.pb.go": GO_SERVER, "web/stock_grpc.pb.go": GO_CLIENT},
+        {"api/stock.go": f"// DO NOT EDIT.\n{GO_SERVER}", "web/stock_test.go": GO_CLIENT},
+        {"api/a.go": "pb.RegisterHealthServer(s, h)", "web/a.go": "pb.NewHealthClient(grpc)"},
+        {"api/a.go": "http.ListenAndServe()", "web/a.go": "clients.NewApiClient(url)"},
+    ],
+)
+def test_other_source_code_shows_no_call(write_stack, tmp_path, files):
+    write_files(tmp_path, PROTO | files)
+
+    assert list_calls(write_stack({})) == []
+
+
+def test_stub_behind_a_proxy_adds_no_direct_call(write_stack, tmp_path):
+    write_files(tmp_path, PROTO | {"web/main.go": GO_CLIENT, "api/main.go": GO_SERVER})
+    stack = write_stack({"API_ADDR": "lb:9000"})
+    lb = "  lb: {image: haproxy, depends_on: [api]}\n"
+    stack.write_text(stack.read_text() + lb)
+
+    calls = list_calls(stack)
+
+    assert ("web", "lb", "clear") in calls
+    assert not any(each[:2] == ("web", "api") for each in calls)
+
+
+def test_server_is_called_by_each_application_that_depends_on_it(write_stack):
+    stack = write_stack({}, PROBE, {"depends_on": ["api"]})
+    stack.write_text(stack.read_text() + "  admin: {image: example/admin, depends_on: [api]}\n")
+
+    assert sorted(list_calls(stack)) == [("admin", "api", "likely"), ("web", "api", "likely")]
 
 
 def test_dockerfile_shows_the_port_and_the_language(write_stack, tmp_path):

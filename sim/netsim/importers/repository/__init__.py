@@ -10,6 +10,6 @@ Modules, in reading order:
 - `builds`: the builds in CI workflows, scripts and Compose files.
 - `links`: which Dockerfile belongs to which image.
 - `processes`: from a container's command to its main process, and the steps before it.
-- `source_options`: what its source code shows.
+- `source_options` and `grpc_stubs`: what its source code shows.
 - `stopping`: what the stop signal does to that process.
 """

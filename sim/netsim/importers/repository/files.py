@@ -129,7 +129,7 @@ class Repository:
         """Return the sorted names in a directory of the repository."""
         return [entry.name for entry in _scan(folder)] if self.is_folder(folder) else []
 
-    def walk(self, folder: str) -> Iterator[str]:
+    def walk(self, folder: str, max_depth: int = MAX_SEARCH_DEPTH) -> Iterator[str]:
         """Yield the files below a directory, the shallowest first, up to the search limits.
 
         Dependencies, tests, examples, linked directories and other checkouts are skipped.
@@ -147,7 +147,7 @@ class Repository:
             for entry in found:
                 if not entry.is_dir(follow_symlinks=False):
                     yield entry.path
-                elif depth < MAX_SEARCH_DEPTH and not skipped.fullmatch(entry.name):
+                elif depth < max_depth and not skipped.fullmatch(entry.name):
                     queue.append((entry.path, depth + 1))
 
     @cached_property

@@ -1,23 +1,27 @@
 """Recognizes the calls of a stack that use gRPC, whose one connection stays with one task.
 
 - **Clear:** the address has a form of gRPC, such as `dns:///api:9000`, its variable has the word,
-  or its port is one that gRPC uses by convention or by the callee's own settings.
+  or its port is one that gRPC uses by convention or by the callee's own settings. Or the caller's
+  source code has the stub of a service that the callee implements, which also shows the call.
 - **Likely:** the callee serves or contains gRPC, but nothing ties that to the port of the call.
 - **Possible:** an application calls another at a bare `HOST:PORT`, where HTTP clients take a URL.
   In a stack that uses gRPC elsewhere, so is any call without a URL.
 
 A clear or likely call gets the client. All but a clear one are assumptions. A proxy whose
 configuration was read keeps its own connections, and a URL for HTTP needs the word or the
-port. A gRPC server without a caller is called by the only application that users can reach.
+port. A gRPC server is also called by the applications that have it in `depends_on`. One without
+any caller is called by the only application or gateway that users can reach.
 """
 
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+from netsim.importers.repository.files import Location
 from netsim.importers.repository.instructions import read_instructions
 from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
 from netsim.importers.stack.call_graph import (
@@ -33,6 +37,7 @@ from netsim.importers.stack.conventions import (
     list_ports_of_other_protocols,
     list_web_ports,
 )
+from netsim.importers.stack.grpc_source import SourceCall, read_grpc_source
 from netsim.importers.stack.host_names import HostResolver
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import identify_service, infer_service_role
@@ -47,6 +52,8 @@ _PROBE_PATTERN = re.compile(r"grpc[-_]health[-_]probe|grpcurl|grpc_cli")
 _OWN_PORT_PATTERN = re.compile(r"(?:(?:\w+://)?(?:0\.0\.0\.0|\[::\]|\*|\+)?:)?(\d{2,5})")
 _HOST_SUFFIX_PATTERN = re.compile(r"(?i)HOST(?:NAME)?$")
 _SIGNS_STRONGEST_FIRST: tuple[GrpcSign, ...] = ("clear", "likely", "possible")
+#: The calls so far, by caller and callee.
+_Calls = dict[tuple[str, str], StackCall]
 
 
 class _Address(NamedTuple):
@@ -66,29 +73,46 @@ _NO_ADDRESS = _Address("", "", "", None)
 
 
 class _Server(NamedTuple):
-    """What a service shows of gRPC: the ports on which it serves that, and any other sign."""
+    """What a service shows of gRPC.
+
+    Attributes:
+        ports: The ports on which it serves that.
+        is_known: Whether it serves that on any port.
+        has_sign: Whether it does, or has any other sign, which a client could have too.
+    """
 
     ports: frozenset[int]
+    is_known: bool
     has_sign: bool
 
 
 def mark_grpc_calls(stack: Stack, calls: Sequence[StackCall]) -> list[StackCall]:
     """Return the calls of a stack, those that use gRPC with their client."""
     resolver = HostResolver(stack)
-    servers = {name: _inspect_server(each) for name, each in stack.services.items()}
+    source = read_grpc_source(stack)
+    servers = {
+        name: _inspect_server(each, is_implemented=name in source.servers)
+        for name, each in stack.services.items()
+    }
     is_used = any(x.has_sign for name, x in servers.items() if _is_app(stack.services[name]))
+    found = {(call.source, call.to): call for call in calls}
+    stubs = _add_calls_of_stubs(stack, found, source.calls)
+    _add_calls_to_dependencies(stack, found, servers)
+    _add_calls_to_unused_servers(stack, found, servers)
     marked = []
-    for call in (*calls, *_iter_calls_to_unused_servers(stack, calls, servers)):
+    for pair, call in found.items():
         is_proxied = bool(get_proxy(stack, call.source).calls)
         if call.client or call.kind != "request" or is_proxied:
             marked.append(call)
             continue
         addresses = list(_iter_addresses(resolver, call))
-        is_app = _is_app(stack.services[call.to])
+        is_grpc_proxy = _is_proxy(stack, call.to) and servers[call.to].has_sign
+        is_app = is_grpc_proxy or _is_app(stack.services[call.to])
         signs = [
             _read_sign(each, servers[call.to], is_app=is_app, is_used=is_used)
             for each in addresses or [_NO_ADDRESS]
         ]
+        signs += stubs.get(pair, ())
         sign = next((each for each in _SIGNS_STRONGEST_FIRST if each in signs), None)
         marked.append(_mark(stack, call, addresses, sign) if sign else call)
     return marked
@@ -98,29 +122,71 @@ def _is_app(service: StackService) -> bool:
     return infer_service_role(service) == "app"
 
 
-def _iter_calls_to_unused_servers(
-    stack: Stack, calls: Sequence[StackCall], servers: Mapping[str, _Server]
-) -> Iterator[StackCall]:
-    called = {call.to for call in calls if call.kind == "request"}
-    running = {name: x for name, x in stack.services.items() if x.has_tasks and not is_one_shot(x)}
+def _is_proxy(stack: Stack, name: str) -> bool:
+    return infer_service_role(stack.services[name]) == "proxy"
+
+
+def _add_call(
+    stack: Stack, calls: _Calls, caller: str, to: str, evidence: str, location: Location
+) -> None:
+    """Add a call that has no address, if it is new and possible."""
+    if (caller, to) in calls or (to, caller) in calls or get_proxy(stack, caller).calls:
+        return
+    if stack.list_shared_networks(caller, to):
+        calls[caller, to] = StackCall(
+            caller, to, evidence, *location, CONFIDENCE_INFERRED, "request"
+        )
+
+
+def _add_calls_of_stubs(
+    stack: Stack, calls: _Calls, stubs: Sequence[SourceCall]
+) -> dict[tuple[str, str], list[GrpcSign]]:
+    """Add the calls that source code shows, and return its signs for each caller and callee."""
+    signs = defaultdict[tuple[str, str], list[GrpcSign]](list)
+    for caller, callees, location, is_clear in stubs:
+        proxies = [to for source, to in calls if source == caller and _is_proxy(stack, to)]
+        called = [each for each in callees if (caller, each) in calls]
+        called = called or [x for x in proxies if any((x, each) in calls for each in callees)]
+        for to in called or callees[:1]:
+            _add_call(stack, calls, caller, to, f"a gRPC stub for {to}", location)
+            signs[caller, to].append("clear" if is_clear else "likely")
+    return signs
+
+
+def _add_calls_to_dependencies(stack: Stack, calls: _Calls, servers: Mapping[str, _Server]) -> None:
+    running = _list_running(stack)
+    for name, service in running.items():
+        if infer_service_role(service) not in ("app", "proxy"):
+            continue
+        for node in service.get_scalars_at_path("depends_on"):
+            to = str(node.value)
+            if to != name and to in running and servers[to].is_known and _is_app(running[to]):
+                _add_call(stack, calls, name, to, f"depends_on: {to}", node.location)
+
+
+def _add_calls_to_unused_servers(
+    stack: Stack, calls: _Calls, servers: Mapping[str, _Server]
+) -> None:
+    called = {call.to for call in calls.values() if call.kind == "request"}
+    running = _list_running(stack)
     entries = [
         name
         for name, service in running.items()
         if infer_service_role(service) in ("app", "proxy") and not get_proxy(stack, name).calls
-        if any(port.target not in servers[name].ports for port in list_web_ports(service))
-        if not (servers[name].ports or is_for_operators(service))
+        if list_web_ports(service) and not (servers[name].is_known or is_for_operators(service))
     ]
-    if len(entries) != 1:
+    gateways = [name for name in entries if _is_proxy(stack, name)]
+    callers = gateways or entries
+    if len(callers) != 1:
         return
-    (caller,) = entries
     for name, service in running.items():
-        is_unused = name not in called and servers[name].ports and _is_app(service)
-        calls_back = any((call.source, call.to) == (name, caller) for call in calls)
-        if is_unused and not calls_back and stack.list_shared_networks(caller, name):
+        if name not in called and servers[name].is_known and _is_app(service):
             evidence = f"{name} serves gRPC, and has no other caller"
-            yield StackCall(
-                caller, name, evidence, *service.location, CONFIDENCE_INFERRED, "request"
-            )
+            _add_call(stack, calls, callers[0], name, evidence, service.location)
+
+
+def _list_running(stack: Stack) -> dict[str, StackService]:
+    return {name: x for name, x in stack.services.items() if x.has_tasks and not is_one_shot(x)}
 
 
 def _mark(stack: Stack, call: StackCall, addresses: list[_Address], sign: GrpcSign) -> StackCall:
@@ -141,10 +207,12 @@ def _read_sign(
     address: _Address, server: _Server, *, is_app: bool, is_used: bool
 ) -> GrpcSign | None:
     """Return what one address shows. `is_used` says that the stack has gRPC somewhere."""
-    is_named = _WORD_PATTERN.search(address.key) or _TARGET_PATTERN.search(address.text)
+    section, _, key = address.key.rpartition("__")
+    is_named = _WORD_PATTERN.search(key) or _TARGET_PATTERN.search(address.text)
     if is_named or address.port in (*server.ports, *get_grpc_conventions()["ports"]):
         return "clear"
-    if _WORD_PATTERN.search(address.host) and is_app:  # .NET writes a channel's address as a URL.
+    # .NET writes a channel's address as a URL, and groups its settings in sections.
+    if _WORD_PATTERN.search(f"{section} {address.host}") and is_app:
         return "likely"
     if address.has_other_scheme or not is_app or (address.port and server.ports):
         return None
@@ -180,7 +248,7 @@ def _iter_settings(service: StackService) -> Iterator[tuple[str, str]]:
             yield key, text
 
 
-def _inspect_server(service: StackService) -> _Server:
+def _inspect_server(service: StackService, *, is_implemented: bool) -> _Server:
     conventions = get_grpc_conventions()
     settings = dict(_iter_settings(service))
     ports = set[int]()
@@ -208,7 +276,8 @@ def _inspect_server(service: StackService) -> _Server:
     ports |= {*listed, *(each.target for each in service.ports)} & {*conventions["ports"]}
     is_named = _WORD_PATTERN.search(f"{service.name} {service.image} {service.command_text}")
     is_built = re.search(r"(?i)grpc|\bprotoc\b", dockerfile)
-    return _Server(frozenset(ports), bool(ports or has_probe or is_named or is_built))
+    is_known = bool(ports) or has_probe or is_implemented
+    return _Server(frozenset(ports), is_known, bool(is_known or is_named or is_built))
 
 
 def _read_dockerfile(service: StackService) -> str:

@@ -15,6 +15,7 @@ from netsim.importers.stack.changed_stack import StackChecker, read_written_sett
 from netsim.importers.stack.container_facts import iter_container_guesses
 from netsim.importers.stack.entry_points import describe_request_path
 from netsim.importers.stack.finding_log import FindingLog
+from netsim.importers.stack.grpc import mark_grpc_calls
 from netsim.importers.stack.interpolation import parse_env_file
 from netsim.importers.stack.loader import Stack, parse_stack
 from netsim.importers.stack.new_calls import iter_new_calls
@@ -177,7 +178,7 @@ def merge_stack_into_scenario(
     rules = list(stack.ignore_rules)
     # A scenario file has its own workloads, which can call any service.
     if is_generated:
-        summary += (describe_request_path(stack, calls),)
+        summary += (describe_request_path(stack, mark_grpc_calls(stack, calls)),)
         rules += [IgnoreRule(code, name) for name in auxiliary for code in _SINGLE_POINT_CODES]
     upstreams = iter_configured_upstreams(proxies, translator.names)
     return IncludedStackMetadata(
