@@ -1,5 +1,7 @@
 """gRPC in stack files and Dockerfiles."""
 
+from dataclasses import replace
+
 import pytest
 import yaml
 
@@ -30,7 +32,7 @@ def write_stack(tmp_path):
 
 
 def list_choices(scenario, kind="protocol"):
-    return [each.values for each in scenario.call_guesses if each.kind == kind]
+    return [each.values for each in scenario.guesses if each.kind == kind]
 
 
 @pytest.mark.parametrize(
@@ -136,7 +138,7 @@ def test_services_of_one_build_own_the_folders_with_their_names(write_stack, tmp
 
     calls = [scenario.services[name].calls[0] for name in ("web", "api")]
     assert [(x.to.name, x.client) for x in calls] == [("api", "grpc"), ("other", "grpc")]
-    assert [each.subject for each in scenario.call_guesses] == ["web"]  # No code implements Api.
+    assert list_choices(scenario) == [("grpc", "null")]  # No code implements Api.
     (path,) = (each for each in scenario.findings if each.code == "request-path")
     assert "other" in render(path.detail)
 
@@ -201,14 +203,30 @@ def test_channel_to_all_tasks_is_assumed_to_balance(write_stack, caller):
     assert list_choices(scenario, "balancing") == [("round_robin", "pick_first")]
 
 
-@pytest.mark.full
-def test_guess_that_decides_has_the_result_of_the_other_value(write_stack):
+def write_stack_that_a_channel_overloads(write_stack):
     # Four tasks of one CPU suffice for 1.5 CPUs of work, but the one task of a channel does not.
     api = {"deploy": {"replicas": 4, "resources": {"limits": {"cpus": "1"}}}}
     values = {"services.api.work.cpu": "30ms", "services.web.work.cpu": "1ms", "runs": 1}
     values["services.web.calls[0].share"] = "100%"
     overrides = netsim.Overrides(values, load_rps=50, nodes="3x4")
-    scenario = netsim.load(write_stack({"API_ADDR": "api:9000"}, api), overrides)
+    return write_stack({"API_ADDR": "api:9000"}, api), overrides
+
+
+@pytest.mark.full
+def test_patch_of_fix_holds_with_the_other_value(write_stack):
+    stack, overrides = write_stack_that_a_channel_overloads(write_stack)
+
+    fix = netsim.fix(stack, overrides=replace(overrides, load=1.01))
+
+    (index,) = (i for i, each in enumerate(fix.guesses) if each.kind == "protocol")
+    (other,) = (each for each in fix.goals[0].alternatives if each.values == {index: "grpc"})
+    assert (fix.status, other.after.status) == ("pass", "pass")
+    assert "services.api.resources.limits.cpus" in fix.changes[0].set
+
+
+@pytest.mark.full
+def test_guess_that_decides_has_the_result_of_the_other_value(write_stack):
+    scenario = netsim.load(*write_stack_that_a_channel_overloads(write_stack))
 
     result = netsim.run(scenario, effort="quick", failure_matrix=False)
 

@@ -35,6 +35,7 @@ from netsim.results.metrics.placement import measure_final_placement
 from netsim.results.schema.place import Place
 from netsim.results.schema.summary import Summary, UnmodeledOption
 from netsim.results.schema.thresholds import USERS_CAPACITY_CHECK
+from netsim.scenario.assumptions import CALL_GUESS_KINDS
 from netsim.scenario.fan_out import list_used_endpoints
 from netsim.scenario.load_factor import list_counted_workloads, list_request_workloads
 from netsim.scenario.peaks import get_peak_rates, has_constant_load
@@ -62,7 +63,8 @@ def summarize_verdict(verdict: Sequence[Evidence], *, is_judged: bool = True) ->
         causes=tuple(measure_causes(records)),
         final_placement=measure_final_placement(trial.model, records[0]),
         assumptions=tuple(list_assumed_inputs(scenario, {})),
-        guesses=describe_guesses(scenario),
+        # A run lists the guesses on calls among its defaults, with the result of the other value.
+        guesses=tuple(x for x in describe_guesses(scenario) if x.kind not in CALL_GUESS_KINDS),
         monthly_cost=compute_monthly_cost(trial.model),
         not_modeled=scenario.not_modeled,
         unmodeled_options=list_unmodeled_options(scenario),

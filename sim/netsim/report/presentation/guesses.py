@@ -8,6 +8,8 @@ from netsim.core.portability import quote_arguments
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import parse_duration
 from netsim.results.schema.summary import GuessedFact
+from netsim.scenario.assumptions import CALL_GUESS_KINDS
+from netsim.scenario.key_paths import parse_key_path
 
 #: For each kind: the start of a clause, and its end for some values and for any other.
 _PHRASES = {
@@ -28,6 +30,8 @@ _PHRASES = {
     "label": ("the label {}", {}, "is {} on the nodes"),
     "proxy": ("the outer proxy", {"traefik": "polls the tasks like Traefik"}, "calls the VIP"),
     "client": ("new connections carry", {}, "{} of the requests"),
+    "protocol": ("the calls of {}", {"null": "do not use gRPC"}, "use gRPC"),
+    "balancing": ("each gRPC channel of {}", {"pick_first": "uses one task"}, "uses all tasks"),
 }
 
 
@@ -35,7 +39,11 @@ def state_fact(fact: GuessedFact, value: str) -> str:
     """Return a clause such as "web ignores SIGTERM"."""
     if fact.nodes_by_service and value == fact.values[0].value:
         return _state_placement(fact)
-    return _state(fact.kind, fact.subject, value)
+    subject = fact.subject
+    if fact.kind in CALL_GUESS_KINDS:  # One guess stands for all calls with the same choices.
+        callers = dict.fromkeys(str(parse_key_path(key)[1]) for key in fact.values[0].set)
+        subject = join_with_conjunction(list(callers), limit=3)
+    return _state(fact.kind, subject, value)
 
 
 def _state_placement(fact: GuessedFact) -> str:

@@ -74,9 +74,9 @@ class AssumedSpec(SchemaModel):
     alternatives: tuple[AssumedValue, ...] = declare_key(
         Effect.NONE,
         default=(),
-        description="Other possible values of a node's label, a workload's `connection.new_share` "
-        "or the `software` of `outer-proxy`, which `netsim fix` simulates. `netsim run` does that "
-        "for a call's `client` (or `none`) and `lb_policy`.",
+        description="Other possible values of a node's label, a workload's `connection.new_share`, "
+        "a call's `client` (or `none`) or `lb_policy`, or the `software` of `outer-proxy`, which "
+        "`netsim fix` simulates.",
     )
     fitted: StrictBoolean = declare_key(
         Effect.NONE,

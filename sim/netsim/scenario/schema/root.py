@@ -13,7 +13,7 @@ from netsim.core.portability import filter_names
 from netsim.core.prices import Price, sum_prices
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import UnitError
-from netsim.scenario.assumptions import CALL_GUESS_KINDS, Assumption, Guess
+from netsim.scenario.assumptions import Assumption, Guess
 from netsim.scenario.engine_defects import EngineDefect
 from netsim.scenario.engine_versions import get_default_release, list_releases
 from netsim.scenario.file_scope import COMMAND_LINE, FileScope
@@ -430,12 +430,7 @@ class Scenario(SchemaModel):
     @property
     def guesses(self) -> tuple[Guess, ...]:
         """The discrete facts about an imported system that the user has not confirmed."""
-        return tuple(each for each in self._guesses if each.kind not in CALL_GUESS_KINDS)
-
-    @property
-    def call_guesses(self) -> tuple[Guess, ...]:
-        """The guesses about gRPC. A run treats them as defaults, and tries their other value."""
-        return tuple(each for each in self._guesses if each.kind in CALL_GUESS_KINDS)
+        return self._guesses
 
     @property
     def are_nodes_assumed(self) -> bool:

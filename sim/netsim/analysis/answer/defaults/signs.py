@@ -94,7 +94,7 @@ def find_guessed_policies(model: Model) -> Iterator[UnwrittenKey]:
 
 def _find_guesses_on_calls(model: Model, kind: GuessKind) -> Iterator[UnwrittenKey]:
     spread = [x.path for x in model.graph.calls if any(model.tasks_of(y)[1:] for y in x.callees)]
-    for guess in (each for each in model.scenario.call_guesses if each.kind == kind):
+    for guess in (each for each in model.scenario.guesses if each.kind == kind):
         for path in guess.paths:
             if any(path[: len(call)] == call for call in spread):
                 yield UnwrittenKey(path, str(path[1]), guess.values)
