@@ -11,7 +11,7 @@ from netsim.analysis.inputs.loading import loads
 from netsim.analysis.recommend.catalog import explain_lack_of_change
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
-from netsim.report.presentation.incident import describe_failure_period
+from netsim.report.presentation.incident import describe_failure_period, describe_weaker_changes
 from netsim.results.schema.base import SampledEstimate
 
 SWARM = """netsim: 1
@@ -32,6 +32,18 @@ outside: {load_balancer: {nodes: manager}}
 load:
   users: {from: outside, to: "api:80", rate: 20/s, timeout: 5s}
 thresholds: [users.errors < 5%]
+"""
+SWARM_WITH_VIPS = """netsim: 1
+nodes: {manager: {role: manager}, app: {count: 3}}
+services:
+  web:
+    replicas: 3
+    ports: ["80:8000"]
+    placement: {constraints: [node.role == worker]}
+    calls: [{to: api, timeout: 2s}]
+  api: {replicas: 3, placement: {constraints: [node.role == worker]}}
+load:
+  users: {from: outside, to: "web:80", rate: 30/s, timeout: 5s}
 """
 KEEPALIVE = "services.api.calls[0].client_options.keepalive_time"
 
@@ -132,6 +144,20 @@ def test_changes_are_in_the_order_of_their_savings_and_include_the_keepalive():
     assert left == sorted(left)
     keepalive = next(each for each in recommendations[:2] if KEEPALIVE in each.set)
     assert keepalive.after.failed_requests < keepalive.before.failed_requests / 5
+
+
+@pytest.mark.full
+def test_weaker_change_is_compared_with_its_own_runs_and_has_its_options():
+    scenario = loads(SWARM_WITH_VIPS)
+    events = ["freeze=app-2,for=60s"]
+
+    result = netsim.run(scenario, events=events, effort="quick")
+
+    change = result.summary.problems[0].other_changes[0]
+    (first,) = netsim.run(scenario, events=events, runs=1, effort="verdict").failovers
+    assert change.failed_before == first.failed_requests != result.failovers[0].failed_requests
+    (text,) = describe_weaker_changes(result)
+    assert all(key in text for key in change.set)
 
 
 @pytest.mark.full

@@ -80,6 +80,7 @@ class ChangeRanker:
                     title=change.title,
                     set=dict(change.cli_overrides),
                     failed_requests=alone.impact.failed_requests or 0.0,
+                    failed_before=self._goal.before.impact.failed_requests or 0.0,
                 )
         return Ranking(best, sorted(others.values(), key=lambda each: each.failed_requests))
 

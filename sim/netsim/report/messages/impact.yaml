@@ -76,7 +76,7 @@ cpu_steal: "{{ node }} was short of CPU time while {{ fraction | percent }} of i
 daemon_dead: "{{ caller }} could not resolve names, because dockerd was not running on {{ node }}"
 daemon_paused: "{{ caller }} could not resolve names, because dockerd was hanging on {{ node }}"
 mesh_closed: a node closed its routing mesh while its dockerd was stopping or starting
-frozen: "{{ node }} was frozen"
+frozen: requests waited for {{ node }}, whose CPUs had stopped
 cpu_limit: "{{ service }} was throttled by its CPU limit"
 threads: all threads of {{ service }} were busy
 workers: all workers of {{ service }} were busy{% if callee %} waiting for {{ callee }}{% endif %}

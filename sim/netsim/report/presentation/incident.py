@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from netsim.core.criteria import MAX_ERROR_RATE
 from netsim.core.formatting import format_percent, join_with_conjunction
+from netsim.core.portability import quote_arguments
 from netsim.report.messages import render
 from netsim.report.presentation.phrases import format_seconds
 from netsim.results.result import ResultData
 from netsim.results.schema.failovers import FailoverMetrics
+from netsim.results.schema.summary import SimulatedChange
 
 #: The error duration needs a note if it is less than this share of the time with failures.
 MIN_COVERED_SHARE = 0.8
@@ -42,10 +44,20 @@ def describe_failure_period(result: ResultData, event: FailoverMetrics, name: st
 def describe_weaker_changes(result: ResultData) -> list[str]:
     """List the changes that were simulated for an incident but not recommended, the best first."""
     texts = [
-        f"{render(change.title)} ({change.failed_requests:,.0f} failed)"
+        f"{render(change.title)} ({_describe_saving(change)})"
         for problem in result.summary.problems
         if not (problem.reason and problem.reason.params.get("tried"))  # That lists them.
         for change in problem.other_changes
     ]
     listed = join_with_conjunction(texts, limit=MAX_LISTED_CHANGES)
     return [f"Also simulated: {listed}."] if texts else []
+
+
+def _describe_saving(change: SimulatedChange) -> str:
+    """Give a share, because the counts of a trial's runs differ from the incident's mean."""
+    saved = change.failed_before - change.failed_requests
+    if round(saved) <= 0:
+        return "more failures" if round(saved) else "no effect"
+    # With "=", an option is not broken across lines.
+    options = (f"--set={quote_arguments(f'{key}={x}')}" for key, x in change.set.items())
+    return f"{saved / change.failed_before:.0%} fewer failures with `{' '.join(options)}`"

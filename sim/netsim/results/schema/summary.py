@@ -359,7 +359,9 @@ class SimulatedChange(ResultModel):
     set: dict[str, str]
     """The change as values for --set, by path."""
     failed_requests: RoundedFloat
-    """What still failed with it, as in `Performance`."""
+    """What still failed with it, as in `Performance`. A trial has fewer runs than the incident."""
+    failed_before: RoundedFloat
+    """What failed without it in those runs."""
 
 
 class Problem(ResultModel):
