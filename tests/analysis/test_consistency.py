@@ -47,14 +47,7 @@ def test_false_pass_is_found_also_by_the_counts_alone(tmp_path: Path) -> None:
 @pytest.mark.full
 @pytest.mark.parametrize(
     ("checks", "seeds"),
-    [
-        (["queues"], [18, 19, 20]),
-        pytest.param(
-            ["load-interval", "answers"],
-            [6],
-            marks=pytest.mark.xfail(reason="a run at the low end of the max load is inconclusive"),
-        ),
-    ],
+    [(["queues"], [18, 19, 20]), (["load-interval", "answers"], [6])],
     ids=["queues", "sizing"],
 )
 def test_checks_hold_on_a_fixed_sample(

@@ -180,8 +180,8 @@ def _judge_end(scenario: Scenario, logs: dict[str, RequestLog], since_ps: int) -
     return "misses thresholds" if is_missed else "recovers"
 
 
-def check_swarm(text: str) -> Iterator[Observation]:
-    """Yield the observations on the first rows of a scenario's default matrix, if it passes."""
+def iter_rows_with_long_runs(text: str) -> Iterator[tuple[FailureImpact, LongRun]]:
+    """Yield the first rows of a scenario's default matrix, if it passes."""
     scenario = loads(text)
     runner = Runner(seed=scenario.seed)
     base = Experiment(scenario)
@@ -194,7 +194,7 @@ def check_swarm(text: str) -> Iterator[Observation]:
     rows = answer.build_summary().failure_matrix[:COMPARED_ROWS]
     for row, (_, series) in zip(rows, answer.screen_matrix().list_rows(), strict=False):
         if row.outcome != "not_simulated":  # Otherwise, it checks nothing.
-            yield from compare_row(row, simulate_long_run(text, row, series))
+            yield row, simulate_long_run(text, row, series)
 
 
 def compare_row(row: FailureImpact, long: LongRun) -> Iterator[Observation]:
@@ -218,4 +218,5 @@ def compare_row(row: FailureImpact, long: LongRun) -> Iterator[Observation]:
 @consistency_check("large-failover", cpu_limit_s=LARGE_CPU_LIMIT_S)
 def check_large_failover(case: Case) -> Iterator[Observation]:
     """Check the first rows of a generated swarm."""
-    yield from check_swarm(json.dumps(case.draw_scenario(generate_swarm)))
+    for row, long in iter_rows_with_long_runs(json.dumps(case.draw_scenario(generate_swarm))):
+        yield from compare_row(row, long)

@@ -6,21 +6,28 @@ import pytest
 
 import netsim
 from tests.helpers import REPO_ROOT
-from tools.consistency.large_failover import check_swarm
+from tests.known_misses import known_miss
+from tools.consistency.large_failover import IS_CLOSE, compare_row, iter_rows_with_long_runs
 
 pytestmark = pytest.mark.full
 
 SWARMS = REPO_ROOT / "tests" / "data" / "large_swarms"
 
-LIGHT_MISS = pytest.mark.xfail(reason="a light run gives a crash 540 failures, and a long run 221")
 
-
-@pytest.mark.parametrize("name", ["market", pytest.param("booking-fast", marks=LIGHT_MISS)])
+@pytest.mark.parametrize("name", ["market", "booking-fast"])
 def test_tail_is_judged_only_once_the_new_tasks_serve(name: str) -> None:
     """In the first, tasks have no health check. In the second, load slows their startup."""
-    observations = list(check_swarm((SWARMS / f"{name}.yaml").read_text()))
+    pairs = list(iter_rows_with_long_runs((SWARMS / f"{name}.yaml").read_text()))
+
+    observations = [x for pair in pairs for x in compare_row(*pair)]
+    misses = [x for x in observations if not x.value and "range" not in x.figure]
     assert len(observations) >= 3
-    assert [x for x in observations if not x.value and "range" not in x.figure] == []
+    if name == "booking-fast":
+        assert [x.figure for x in misses] in ([], [IS_CLOSE.name])
+        error = max(abs(row.failed_requests.value - long.failed) for row, long in pairs)
+        with known_miss("a light run fails too many in a crash", error=error, at_most=320):
+            assert misses == []
+    assert misses == []
 
 
 def test_collapse_is_recognized_and_gets_a_recommendation() -> None:
