@@ -170,6 +170,16 @@ def limit_runs() -> Iterator[None]:
 
 
 @pytest.fixture(autouse=True, scope="module")
+def freeze_survivors() -> None:
+    """Spare later collections the imports, compiled code and cached values of earlier modules.
+
+    netsim collects garbage between answers, which would take up to a second each time.
+    """
+    gc.collect()
+    gc.freeze()
+
+
+@pytest.fixture(autouse=True, scope="module")
 def limit_time(pytestconfig: pytest.Config) -> Iterator[None]:
     """End the process if a module of the default suite hangs, even in compiled code."""
     if timeout_s := pytestconfig.stash.get(_MODULE_TIMEOUT_S, 0):

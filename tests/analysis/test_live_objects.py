@@ -51,6 +51,7 @@ def count_large_objects() -> int:
     return sum(type(each) in (Runner, Scenario, Model, RunRecord) for each in gc.get_objects())
 
 
+@pytest.mark.sample("run", "plan")
 @pytest.mark.parametrize("command", COMMANDS)
 def test_repeated_calls_keep_no_runs_or_models(command: str, swarm: Path) -> None:
     counts = []

@@ -59,7 +59,7 @@ def test_run_names_the_command_that_locates_the_crash_and_sets_earlier_results_a
 
 
 @skip_on_windows("the command does not catch a crash there")
-@pytest.mark.sample("1")
+@pytest.mark.full
 @pytest.mark.parametrize("jobs", [1, 2])
 def test_sweep_loses_only_the_point_that_crashes(jobs: int) -> None:
     grid = {"scenario": "web.yaml", "vary": {"services.web.replicas": [1, 2, 3]}, "runs": 2}

@@ -22,7 +22,7 @@ pytestmark = pytest.mark.slow
 INPUTS = {
     "s.yaml": "netsim: 1\nstack: web.yml\nduration: 1s\nwarmup: 200ms\nruns: 2\n"
     "nodes: {m: {role: manager, cores: 2}}\nservices: {web: {work: {cpu: 1ms}}}\n"
-    "load: {users: {from: outside, to: 'web:80', rate: 100/s}}\n"
+    "load: {users: {from: outside, to: 'web:80', rate: 20/s}}\n"
     "thresholds: [users.errors < 50%]\n",
     "web.yml": "services: {web: {image: example/web, ports: ['80:80'], env_file: web.env}}\n",
     "web.env": "MODE=production\n",

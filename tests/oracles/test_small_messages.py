@@ -45,6 +45,7 @@ def test_overlay_uses_one_of_many_queues_if_udp_is_hashed_without_ports():
     assert measure_rps(on_host) > 1.3 * MEASURED_RPS
 
 
+@pytest.mark.full
 def test_range_of_the_max_load_covers_other_machines():
     scenario = loads(TEXT.replace("users: 400", "rate: 120000/s"))
 

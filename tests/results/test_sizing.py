@@ -178,6 +178,7 @@ load: {users: {from: outside, to: "web:80", rate: 50/s, connection: new, timeout
 
 
 @pytest.mark.slow
+@pytest.mark.sample("20s-worker")
 @pytest.mark.parametrize(("interval", "confirmed"), [("20s", "worker"), ("200ms", None)])
 def test_saving_is_proposed_only_if_the_worst_failure_gets_no_worse(interval, confirmed) -> None:
     """With a slow load balancer, the crash of an edge node costs more than that of any worker."""

@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import Executor, Future
 from contextlib import contextmanager, suppress
+from functools import cache
 from typing import Any
 
 from netsim.core.portability import IS_WINDOWS
@@ -30,6 +31,7 @@ def tune_garbage_collector() -> None:
     gc.set_threshold(*GC_THRESHOLDS)
 
 
+@cache  # Counting the frozen objects visits each of them.
 def freeze_long_lived_objects() -> None:
     """Spare the garbage collector the modules and the model, if netsim owns this process."""
     if gc.get_threshold()[0] == GC_THRESHOLDS[0] and not gc.get_freeze_count():

@@ -131,7 +131,7 @@ def test_options_get_paired_changes_or_a_reason(file):
     assert invalid.reason.code == "analysis.invalid_scenario"
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_calculated_max_load_agrees_with_the_throughput_of_saturated_cpus(file):
     def measure_throughput(**values):
         scenario = netsim.load(file, {"load.users.rate": None, "load.users.users": 900, **values})
@@ -190,7 +190,7 @@ def test_command_writes_the_comparison_and_its_report(file, tmp_path):
     assert "networks.back.mtu=8950" in (tmp_path / "out/report.html").read_text()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_sweep_pairs_the_max_loads_of_a_cost_but_not_of_another_change(file, tmp_path):
     path = tmp_path / "sweep.yaml"
     path.write_text(

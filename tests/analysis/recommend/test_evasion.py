@@ -92,8 +92,7 @@ def run_pinned(fault: str) -> netsim.Result:
     return netsim.run(loads(PINNED % fault), effort="quick", failure_matrix=False)
 
 
-@pytest.mark.slow
-@pytest.mark.sample("partition")
+@pytest.mark.full
 @pytest.mark.parametrize("verb", LOSSES)
 def test_every_loss_of_a_node_gives_the_same_verdict_and_advice(verb: str) -> None:
     """Five plain runs in which web starts on worker-2 fail 169 requests without the constraint."""

@@ -255,8 +255,7 @@ def test_no_sample_stack_fails_because_of_an_assumption(
     assert sum(each["failed"] for each in result["workloads"].values()) == 0
 
 
-@pytest.mark.slow
-@pytest.mark.sample("express-310-600")
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("name", "low_rps", "high_rps"),
     [("wordpress", 6.9, 6.9), ("express", 310, 600), ("gitea", 5.8, 9.5)],
