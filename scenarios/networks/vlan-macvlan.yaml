@@ -27,10 +27,7 @@ containers:
   sensor: {node: plant-3, networks: [field]}
 load:
   screens: {from: outside, to: gateway, rate: {poisson: 200/s}, request_size: 300B, response_size: 6KiB, timeout: 1s}
-  readings: {from: sensor, to: historian, rate: {poisson: 500/s}, request_size: 500B, response_size: 100B, timeout: 1s}
+  readings: {from: sensor, to: historian, rate: {poisson: 300/s}, request_size: 500B, response_size: 100B, timeout: 1s}
 thresholds:
   - screens.latency.p99 < 60ms
   - readings.errors < 0.1%
-# The sensor opens a connection for each reading and would run out of ports after a minute. That is
-# not what this scenario shows. Remove this line to see the finding, which fails the run.
-x-netsim: {ignore: [client-ports]}

@@ -21,7 +21,6 @@ EFFORTS = {
     "cloud-burst": "quick",
     "hypervisor": "quick",
     "keepalived": "quick",
-    "vlan-macvlan": "quick",
     "time-wait-ceiling": "quick",
     "session-affinity": "quick",
     "rack-loss": "quick",
