@@ -135,6 +135,7 @@ class MadeUpRun:
     settles_s: float = 30
     commands_end_s: float = 0
     max_work_s: float = 1000
+    lasting_per_s: float = 0
 
     def watch(self, monkeypatch: pytest.MonkeyPatch) -> tuple[int, str | None]:
         """Return when the run ends, and why if it is cut short."""
@@ -178,7 +179,7 @@ class MadeUpRun:
         monkeypatch.setattr(RecoveryWatch, "_is_swarm_busy", lambda *_: env.now < self.settles_s)
         usual = {each.place: each for each in list_recoveries(no_fault)}
         schedule = Schedule(1, 30, 500, 0, 0, patience_s=100, outage_s=60, quiet_s=10, window_s=10)
-        watch = RecoveryWatch(usual, judge, schedule, self.max_work_s)
+        watch = RecoveryWatch(usual, judge, schedule, self.max_work_s, (), self.lasting_per_s)
         while True:
             env.now += 1
             env.now_ps += S
@@ -194,6 +195,17 @@ ENDINGS = {
     "more are awaited": (MadeUpRun(dead=lambda t: 51 * (t < 55)), 60, None),
     "errors that a timer ends are awaited": (MadeUpRun(lambda t: 200 * (t < 75)), 90, None),
     "other errors end with the patience": (MadeUpRun(lambda _: 20), 130, None),
+    "or once they are steady, as after a light run": (
+        MadeUpRun(lambda _: 20, lasting_per_s=25),
+        50,
+        "lasting",
+    ),
+    "but not if that had another rate": (MadeUpRun(lambda _: 20, lasting_per_s=5), 130, None),
+    "or while they use up dead connections": (
+        MadeUpRun(lambda t: 20 * (t < 80), dead=lambda t: max(0, 1600 - 20 * t), lasting_per_s=20),
+        90,
+        None,
+    ),
     "a steady miss gets a second window": (MadeUpRun(p99_over_limit=lambda _: 2), 50, None),
     "unless dead connections are being used up": (
         MadeUpRun(p99_over_limit=lambda t: 2 if t <= 70 else 0.5, dead=lambda t: max(0, 70 - t)),

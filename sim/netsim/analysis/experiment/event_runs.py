@@ -74,12 +74,15 @@ class EventSampler:
 
     def _get_run(self, pilot: RunRecord, index: int) -> CaseRun:
         case = self._event.case
+        # A changed swarm may have other timers.
+        lasting_per_s = 0.0 if self._experiment.changes else self._event.lasting_per_s
         # The cache cannot look into the test that ends a run, so this key stands for that test.
         end_key = (
             case.label,
             case.subject,
             case.has_leader,
             *self._event.extent,
+            lasting_per_s,
             tuple(self._model.scenario.thresholds),
             self._model.scenario.has_implicit_thresholds,
             self._experiment.scenario.duration,
@@ -94,6 +97,7 @@ class EventSampler:
             judge=partial(judge_window, self._experiment.scenario.duration),
             full_load=self._experiment.loaded,
             extent=self._event.extent,
+            lasting_per_s=lasting_per_s,
         )
         run_key = (self._scenario_key, self._job.seed, index, end_key)
         return self._store.get_or_create_run(run_key, self._model, observation.observe)

@@ -94,7 +94,7 @@ def _take_within(cases: Sequence[CaseSeries], max_work_s: float) -> list[CaseSer
 
 def _simulate(matrix: FailureMatrix, series: CaseSeries, extent: Extent) -> None:
     """Add one run to a case. An internal error leaves the other rows as they are."""
-    experiment = series.peak.during(series.case, extent)
+    experiment = series.peak.during(series.case, extent, lasting_per_s=series.light_lasting_per_s)
     rule = StoppingRule.exactly(len(series.runs) + 1)
     with contain_errors("step", "figures"):
         series.add(matrix.runner.decide(experiment, rule))

@@ -155,7 +155,7 @@ def _find_remaining_problem(
     # If the swarm never recovers, its clients have been waiting since the event.
     since_ps = event["at_s"] * PS_PER_S if event.get("recovered_s") is None else settled_ps
     is_lasting = until_ps - since_ps >= MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS
-    is_lasting |= recovery.record.cut_short_by == "collapse"
+    is_lasting |= recovery.record.cut_short_by in ("collapse", "lasting")
     # Swarm does not replace an entry node, so there is nothing to wait for.
     is_locked_out = cause is not None and cause.code == CauseCode.NO_ENTRY_NODE
     if is_locked_out and problem.persists and next_ps is None:
