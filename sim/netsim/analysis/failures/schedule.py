@@ -261,9 +261,12 @@ class _Repeats:
                 if series not in batch and self._pay_for(series):
                     batch.append(series)
         _, first = self._matrix.list_rows()[0]
-        for series in (first, *self._list_quoted()):
+        budget_s = self._matrix.runner.effort.budget_s
+        # No change is tried on a row that alone would use up the share of the recommendations.
+        limits_s = dict.fromkeys(self._list_quoted(), FRACTIONS[Share.RECOMMENDATIONS] * budget_s)
+        for series, limit_s in {**limits_s, first: budget_s}.items():
             is_due = not (series.has_full_rate or series in batch or series in self._tried)
-            if is_due and self._estimate_work_s(series) <= self._matrix.runner.effort.budget_s:
+            if is_due and self._estimate_work_s(series) <= limit_s:
                 batch.append(series)
         return sorted(batch, key=self._estimate_work_s, reverse=True)
 
