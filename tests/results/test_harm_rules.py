@@ -157,11 +157,12 @@ def test_last_ten_seconds_decide_and_their_second_half_says_whether_it_persists(
 
 def test_rare_requests_are_judged_by_the_last_hundred() -> None:
     def find(until_s: int) -> Any:
-        parts = [Sent(0, 20, 5), Sent(20, until_s, 5, "refused"), Sent(until_s, 100, 5)]
+        failing = [Sent(20, until_s, 1, "refused"), Sent(20, until_s, 4)]
+        parts = [Sent(0, 20, 5), *failing, Sent(until_s, 100, 5)]
         return find_problem(make_requests(*parts))
 
     assert find(80) is None
-    assert find(85).error_rate == 0.25
+    assert find(85).error_rate == 0.05
 
 
 def test_low_error_rate_needs_a_longer_period_to_confirm_it() -> None:
@@ -668,3 +669,16 @@ def test_growing_backlog_is_an_outage_although_saturation_is_in_doubt() -> None:
     checks = [check("backlog", "fail", place=USERS), check("capacity", "inconclusive")]
 
     assert end(Outcome.RECOVERS, checks_after=checks).is_ongoing
+
+
+@pytest.mark.parametrize(
+    ("failing", "state"),
+    [((20, 85), "recovered"), ((20, 100), "not_recovered")],
+    ids=["ended", "goes on"],
+)
+def test_long_window_of_a_rare_workload_does_not_extend_an_outage(failing, state) -> None:
+    """At 4 req/s, the last 100 requests span 25 s, and reach back into the outage."""
+    since_s, until_s = failing
+    parts = Sent(0, since_s, 4), Sent(since_s, until_s, 4, "refused"), Sent(until_s, 100, 4)
+
+    assert measure_client_impact(crash(make_requests(*parts)), 0).outcome.state == state

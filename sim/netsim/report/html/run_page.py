@@ -56,6 +56,8 @@ def render_run(result: ResultData) -> str:
         name: run_charts.list_other_failed_checks(result, figures.get(name))
         for name in ("check", "curve")
     }
+    nodes = build_node_table_rows(result)
+    ranks = {row.name: rank for rank, row in enumerate(nodes)}
     return render_page(
         "run/page.html.j2",
         figures,
@@ -70,7 +72,8 @@ def render_run(result: ResultData) -> str:
         service_tables=[*list_session_tables(result), *list_service_tables(result)],
         network_map=None if view.unknowns else NetworkMap(result),
         calls={(call.caller, call.callee): call for call in result.calls},
-        nodes=build_node_table_rows(result),
+        nodes=nodes,
+        sort_nodes=lambda names: sorted({x for x in names if x in ranks}, key=ranks.__getitem__),
         nodes_csv_uri=encode_csv_uri(node_rows, ("node", "cpu", "nic_tx", "nic_rx", "tasks")),
         verdict_legend=run_charts.VERDICT_LEGEND,
         check_caption=run_charts.describe_check_chart(result),

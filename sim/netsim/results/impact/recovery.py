@@ -43,6 +43,8 @@ from netsim.results.schema.place import Place
 #: this many requests if that is longer. Outages that are this far apart count as separate.
 RECOVERY_CHECK_WINDOW_PS = 10 * PS_PER_S
 RECOVERY_CHECK_WINDOW_MIN_REQUESTS = 100
+#: Errors have ended if steady ones would spare the last seconds with less than this probability.
+MAX_CHANCE_OF_CLEAN_END = 0.01
 #: Clients have not recovered if, this long after all tasks run, most of their requests are unserved
 #: or users still wait for a request that the event interrupted.
 MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS = 60 * PS_PER_S
@@ -211,7 +213,13 @@ class Recovery:
         """Return the last part of a period that is long enough to be judged."""
         enough_ps = round(half.duration_ps * RECOVERY_CHECK_WINDOW_MIN_REQUESTS / half.demand)
         window_ps = min(half.duration_ps, max(RECOVERY_CHECK_WINDOW_PS, enough_ps))
-        return self._measure(until_ps - window_ps, until_ps)
+        window = self._measure(until_ps - window_ps, until_ps)
+        last = self._measure(until_ps - min(window_ps, RECOVERY_CHECK_WINDOW_PS), until_ps)
+        if last.unserved or not (last.demand and window.unserved):
+            return window
+        # The longer window of a rare workload can reach back into an outage that has ended.
+        chance = max(0.0, 1 - last.demand / window.demand) ** window.unserved
+        return last if chance < MAX_CHANCE_OF_CLEAN_END else window
 
     def measure_delay_ps(self, since_ps: int, until_ps: int) -> int:
         """Return the highest latency of the successes in a period if they were held up, or 0."""
