@@ -6,6 +6,7 @@ import pytest
 
 from netsim.core.formatting import (
     format_count,
+    format_group_nodes,
     format_quantity,
     format_signed_percent,
     join_with_conjunction,
@@ -60,3 +61,7 @@ def test_each_unit_starts_at_its_size() -> None:
 
 def test_month_has_730_hours_and_small_costs_have_cents() -> None:
     assert [format_monthly_cost(0.01, "EUR"), format_monthly_cost(2)] == ["7.30 EUR", "1,460"]
+
+
+def test_group_that_is_called_node_is_not_named_twice() -> None:
+    assert [*map(format_group_nodes, (["node"], ["app", "db"]))] == ["nodes", "app and db nodes"]

@@ -54,7 +54,7 @@ def _check_parts(result: ResultData) -> Iterator[str]:
             yield f"part: the causes of {name} have over 100%"
         services = event.series.services if event.series else {}
         for service, errors in services.items():
-            if errors.has_calls or service in callees:  # A request can make several calls.
+            if errors.has_calls and service in callees:  # A request can make several calls.
                 continue
             if _exceeds(errors.failed, failed) or _exceeds(errors.outage_s, outage_s):
                 yield f"part: {service} has {errors.failed} in {errors.outage_s} s of {name}"

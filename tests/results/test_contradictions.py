@@ -7,8 +7,10 @@ import yaml
 
 import netsim
 from netsim.analysis.inputs.loading import loads
+from netsim.results.figures.failures import has_lost_data
 from netsim.scenario.overrides import Overrides
 from tests.answers import get_default_answer
+from tests.helpers import REPO_ROOT
 from tests.report.simulated_results import QUICK_KINDS, simulate
 from tests.results.contradictions import list_contradictions
 from tests.test_stored_data import STORED
@@ -46,3 +48,28 @@ def test_generated_swarm(seed: int) -> None:
     result = netsim.run(scenario, runs=2, effort="verdict", execution=netsim.Execution(jobs=1))
 
     assert list_contradictions(result) == []
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("seed", [1, 6, 10, 12])
+def test_generated_swarm_with_a_failure_matrix(seed: int) -> None:
+    """These are small, and pass with all nodes up."""
+    scenario = loads(yaml.safe_dump(generate_scenario(seed)))
+
+    result = netsim.run(scenario, runs=2, effort="verdict", failure_matrix=True)
+
+    assert result.summary.failure_matrix
+    assert list_contradictions(result) == []
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("nodes", [None, "3x4"])
+def test_database_that_has_moved_has_lost_its_data(nodes: str | None) -> None:
+    file = REPO_ROOT / "tests/analysis/what_if/one-app.yml"
+    lost = []
+    for number in (1, 2, 3):
+        crash = {"duration": "90s", "faults": f"[{{at: 5s, crash: node-{number}}}]"}
+        scenario = netsim.load(file, Overrides(crash, load_rps=5, nodes=nodes))
+        lost.append(has_lost_data(netsim.run(scenario, runs=1, effort="verdict")))
+
+    assert sum(lost) == 1

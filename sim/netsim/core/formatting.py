@@ -126,6 +126,11 @@ def format_group_node(group: str) -> str:
     return "node" if group in ("node", "nodes") else f"{group} node"
 
 
+def format_group_nodes(groups: Iterable[str], limit: int | None = None) -> str:
+    """Return the noun for the members of node groups: `app and db nodes`, but not `node nodes`."""
+    return f"{format_group_node(join_with_conjunction(groups, limit=limit))}s"
+
+
 def join_with_conjunction(
     items: Iterable[object], conjunction: str = "and", limit: int | None = None
 ) -> str:

@@ -418,3 +418,14 @@ def test_change_may_be_a_regression_if_it_is_unclear_adverse_and_notable() -> No
     assert [may_be_worse(50, x, higher_is_worse=False) for x in (56, 40)] == [False, True]
     assert may_be_worse(0, 3)
     assert not may_be_worse(50, 90, can_be_regression=False)
+
+
+def test_change_of_a_row_has_an_interval_from_three_runs_on() -> None:
+    old, new = make_row(failed=[100, 110, 90]), make_row(failed=[390, 410, 400])
+
+    change = index_changes(old, new)["node.failed_requests"].difference
+    single = index_changes(make_row(failed=[100]), make_row(failed=[400]))["node.failed_requests"]
+
+    # The differences are 290, 300 and 310, and Student's t for two degrees of freedom is 4.303.
+    assert (change.value, change.high) == pytest.approx((300, 300 + 43.03 / 3**0.5), abs=0.01)
+    assert single.relative.low is None

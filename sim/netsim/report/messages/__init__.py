@@ -60,6 +60,7 @@ TEMPLATE_FILTERS: dict[str, Callable[..., str]] = {
     "quantity": formatting.format_quantity,
     "plural": formatting.format_count,
     "node": formatting.format_group_node,
+    "nodes": formatting.format_group_nodes,
     "listed": formatting.join_with_conjunction,
     "resource": name_resource,
     "finding_title": lambda code: get_finding_kind(code).title,

@@ -127,10 +127,10 @@ vpn_restart: >-
   the restarted VPN on {{ node }} has no endpoints for the nodes behind NAT, and they need
   {{ gap_s | duration }} to start a new handshake
 no_ipvs: >-
-  the {{ groups | listed }} nodes have no IPVS, so they refuse connections to the VIP or routing mesh port
+  the {{ groups | nodes }} have no IPVS, so they refuse connections to the VIP or routing mesh port
   of {{ services | listed(limit=3) }}
 vxlan_checksum: >-
-  the NICs of the {{ groups | listed }} nodes send VXLAN packets with wrong checksums, so other nodes drop their
+  the NICs of the {{ groups | nodes }} send VXLAN packets with wrong checksums, so other nodes drop their
   traffic on {{ networks | listed(limit=3) }}
 no_masquerade: >-
   network {{ network }} has masquerading turned off, and Docker Engine 28.2 and later drop the replies that

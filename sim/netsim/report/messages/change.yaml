@@ -120,7 +120,7 @@ heartbeat: run `docker swarm update --dispatcher-heartbeat {{ period_s }}s`
 one_at_a_time: update {{ "one task" if count == 1 else count ~ " tasks" }} of {{ service }} at a time
 host_mode: publish the ports of {{ service }} in host mode
 host_network: put {{ names | listed(limit=3) }} on the host network
-newer_kernel: upgrade the {{ names | listed(limit=3) }} nodes to Linux {{ version }} or later
+newer_kernel: upgrade the {{ names | nodes(limit=3) }} to Linux {{ version }} or later
 jumbo_frames: set an MTU of {{ nic_mtu }} on the NICs of all nodes, and of {{ mtu }} on network {{ network }}
 restart_policy: >-
   let Swarm replace the tasks of {{ service }}
@@ -134,8 +134,8 @@ poll_faster: >-
   {%- else %}Traefik: providers.swarm.refreshSeconds=1{% endif %})
 routing_mesh: publish the ports of {{ service }} through the routing mesh
 balancer_algorithm: let the load balancer choose a node at random
-entry_nodes: let the load balancer use all {{ groups | listed }} nodes
-offloads: turn the usual NIC offloads on again on the {{ groups | listed }} nodes
+entry_nodes: let the load balancer use all {{ groups | nodes }}
+offloads: turn the usual NIC offloads on again on the {{ groups | nodes }}
 memory_reservation: lower the memory reservation of {{ service }} from {{ old_bytes | bytes }} to {{ new_bytes | bytes }}
 to_workers: run {{ service }} only on workers
 same_site: run {{ service }} in {{ label }} {{ site }}, with {{ other }}
@@ -161,7 +161,7 @@ lenient_passive_check: let {{ names | listed(limit=3) }} eject tasks less readil
 usual_polling: let {{ names | listed(limit=3) }} refresh its task list more often ({{ settings | join(", ") }})
 usual_heartbeat: restore Swarm's default heartbeat ({{ settings | join(", ") }})
 convergence: let the switches reroute sooner ({{ settings | join(", ") }})
-link_monitoring: monitor the bonded links of the {{ names | listed(limit=3) }} nodes more often ({{ settings | join(", ") }})
+link_monitoring: monitor the bonded links of the {{ names | nodes(limit=3) }} more often ({{ settings | join(", ") }})
 usual_restart_delay: restore the default restart delay of {{ names | listed(limit=3) }} ({{ settings | join(", ") }})
 usual_grace_period: restore the default grace period of {{ names | listed(limit=3) }} ({{ settings | join(", ") }})
 restart_delay: let Swarm restart {{ names | listed(limit=3) }} sooner ({{ settings | join(", ") }})
@@ -200,16 +200,16 @@ host_tcp_buffers: *tcp_buffers
 buffer_size: >-
   {{ sysctl }} to {{ size_mib }} MiB
   {{ {"outside": "on the external hosts", "nodes": "on each " ~ name | node}.get(section, "in " ~ name) }}
-table_size: set the sysctl {{ sysctl }}={{ new }} on the {{ names | listed(limit=3) }} nodes
+table_size: set the sysctl {{ sysctl }}={{ new }} on the {{ names | nodes(limit=3) }}
 flows: split the transfer {{ workload }} over {{ new }} connections instead of {{ old }}
 server_timeout: raise the timeout of the server in {{ service }} to {{ new_s | duration }} instead of {{ old_s | duration }}
 fast_resolver: >-
-  give the {{ names | listed(limit=3) }} nodes a DNS resolver that answers quickly, such as a local cache ({{ settings | join(", ") }})
-no_userland_proxy: turn off dockerd's userland-proxy on the {{ names | listed(limit=3) }} nodes
-ring: enlarge the receive rings of the {{ names | listed(limit=3) }} nodes ({{ settings | join(", ") }})
-fair_queueing: use the fq_codel qdisc on the {{ names | listed(limit=3) }} nodes
-bond_hash: spread the traffic of the {{ names | listed(limit=3) }} nodes over their bonded links ({{ settings | join(", ") }})
-packet_rate: use {{ names | listed(limit=3) }} nodes without a limit on packets or single flows
+  give the {{ names | nodes(limit=3) }} a DNS resolver that answers quickly, such as a local cache ({{ settings | join(", ") }})
+no_userland_proxy: turn off dockerd's userland-proxy on the {{ names | nodes(limit=3) }}
+ring: enlarge the receive rings of the {{ names | nodes(limit=3) }} ({{ settings | join(", ") }})
+fair_queueing: use the fq_codel qdisc on the {{ names | nodes(limit=3) }}
+bond_hash: spread the traffic of the {{ names | nodes(limit=3) }} over their bonded links ({{ settings | join(", ") }})
+packet_rate: use {{ names | nodes(limit=3) }} without a limit on packets or single flows
 switch_buffers: give each switch port a larger buffer ({{ settings | join(", ") }})
 
 # Notes on recommendations: complete sentences.
@@ -277,15 +277,15 @@ open_firewall: >-
   in the firewall of {{ nodes | listed }} (`netsim check` lists the ports)
 vpn_endpoints: give the VPN an endpoint for each {{ groups | listed }} node (forward its port through the NAT)
 enable_ipvs: >-
-  make IPVS available on the {{ groups | listed }} nodes (load ip_vs on the LXC host, or use virtual machines)
+  make IPVS available on the {{ groups | nodes }} (load ip_vs on the LXC host, or use virtual machines)
 dnsrr: "set endpoint_mode: dnsrr for {{ services | listed }}"
 no_checksum_offload: >-
-  turn off checksum offload on the {{ groups | listed }} nodes (ethtool -K eth0 tx-checksum-ip-generic off)
+  turn off checksum offload on the {{ groups | nodes }} (ethtool -K eth0 tx-checksum-ip-generic off)
 ingress_mtu: >-
   recreate the ingress network with an MTU of {{ mtu_bytes }} inside containers
 masquerade: turn on masquerading for network {{ network }}
 leave_network: remove {{ name }} from network {{ network }}
-userland_proxy: turn on dockerd's userland-proxy on the {{ names | listed(limit=3) }} nodes
+userland_proxy: turn on dockerd's userland-proxy on the {{ names | nodes(limit=3) }}
 gateway_mode: set the gateway mode of network {{ network }} to {{ mode }}
 tasks_stay: >-
   In a running swarm, {{ services | listed(limit=3) }} would stay where the fault hits. swarm.tasks says so in the scenario.

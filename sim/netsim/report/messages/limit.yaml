@@ -91,7 +91,7 @@ title: >-
 # Zones
 undersized_zone: >-
   The spread over {{ label }} gives {{ label }}={{ zone }} {{ task_share | percent }} of the tasks on
-  the {{ groups | listed }} nodes, but it has only {{ cpu_share | percent }} of their CPUs
+  the {{ groups | nodes }}, but it has only {{ cpu_share | percent }} of their CPUs
   ({{ nodes }} of {{ all_nodes }} nodes). This zone is undersized, and saturates first.
 fix_undersized_zone: Add nodes to {{ label }}={{ zone }}, or move some there from the other zones.
 

@@ -47,7 +47,7 @@ shared_nic: >-
   The nodes on {{ hypervisor }} share its NIC through a virtual switch. The vhost work runs on the virtual CPU
   that sends or receives.
 host_profile: >-
-  The CPU costs of the network stack on the {{ groups | listed }} nodes come from the host profile
+  The CPU costs of the network stack on the {{ groups | nodes }} come from the host profile
   {{ profile }}{{ " (" ~ description.rstrip(".") ~ ")" if description }}. Calibrate it to your machines if
   microseconds matter.
 docker_release: The nodes run Docker Engine {{ releases }}.
@@ -83,7 +83,7 @@ cluster_store: >-
   Overlay networks are coordinated by {{ store }} on {{ nodes | plural("node") }}, without swarm mode. Docker
   Engine 23.0 removed this feature. Existing names and connections keep working without the store.
 live_restore: >-
-  On the {{ groups | listed }} nodes, service containers survive a restart of dockerd. This is hypothetical:
+  On the {{ groups | nodes }}, service containers survive a restart of dockerd. This is hypothetical:
   swarm mode refuses nodes with live-restore (IsSwarmCompatible in Moby's daemon/config).
 persistence: >-
   Clients of {{ services | listed }} stick to one task (IPVS persistence), so more tasks or nodes help only if

@@ -201,12 +201,14 @@ def explain_point(point: SweepPoint) -> str:
     utilization = point.get_number(UTILIZATION_METRIC) or 0.0
     resource = name_resource(str(point.metrics.get("bottleneck.resource")))
     if sentences and utilization >= BUSY_UTILIZATION and resource not in "".join(sentences):
-        sentences.append(f"The {resource} is {format_percent(utilization, 2)} utilized.")
+        sentences.append(f"The {resource} is {format_percent(utilization)} utilized.")
     return " ".join(sentences)
 
 
 def format_metric(metric: str, value: float | None) -> str:
     """Format the value of a metric with its unit."""
+    if metric == UTILIZATION_METRIC:  # Its nines say nothing.
+        return format_percent(value)
     return format_quantity(value, get_metric_unit(metric))
 
 

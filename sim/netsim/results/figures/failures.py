@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from netsim.core.cause import CauseCode
 from netsim.core.grouping import sum_by_key
+from netsim.core.harm_levels import HarmLevel
 from netsim.network.model.names import parse_task_name
 from netsim.results.result import ResultData
 from netsim.results.schema.failure_matrix import (
@@ -137,3 +138,18 @@ def has_unobserved_overload(row: FailureImpact) -> bool:
 def sum_phases(phases: Iterable[Phase]) -> dict[PhaseKind, float]:
     """Return the seconds in each kind of phase."""
     return sum_by_key((each.kind, each.end_s - each.start_s) for each in phases)
+
+
+def has_lost_data(result: ResultData) -> bool:
+    """Return whether the events of a result's only run have left a data store without its data."""
+    if "nodes" not in result.summary.unknowns:
+        return any(each.kind == "data" for each in result.thresholds)
+    # Assumed nodes fail no check, but the run still shows where the tasks went.
+    places = (place for each in result.findings for place in each.list_places())
+    risks = (x for x in places if x.code == "local-data" and x.harm is HarmLevel.DATA_LOSS)
+    stores = {name for each in risks for name in each.subjects}
+    for name in stores & result.network.backends.keys():
+        nodes = result.network.backends[name].nodes
+        if not set(nodes) <= set(nodes[: result.services[name].replicas]):
+            return True
+    return False

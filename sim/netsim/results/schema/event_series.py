@@ -51,9 +51,9 @@ class ServiceErrors(ResultModel):
     """Their number per run, beyond the usual ones. A request can make several calls that fail."""
     outage_s: RoundedFloat
     """How long more than 1% failed beyond the usual rate, per run. With calls, in whole steps."""
-    has_calls: bool = False
-    """Whether they include calls from other services. If not, they are a part of the event's own
-    figures."""
+    has_calls: bool = True
+    """Whether they may include calls from other services. If not, they are a part of the event's
+    own figures."""
     is_ongoing: bool
     """Whether that was so in the last step."""
     error_rate: Series
