@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 from functools import cache
 from typing import Any
@@ -420,12 +421,13 @@ def test_change_may_be_a_regression_if_it_is_unclear_adverse_and_notable() -> No
     assert not may_be_worse(50, 90, can_be_regression=False)
 
 
-def test_change_of_a_row_has_an_interval_from_three_runs_on() -> None:
-    old, new = make_row(failed=[100, 110, 90]), make_row(failed=[390, 410, 400])
+def test_change_of_a_row_has_a_possible_interval_from_three_runs_on() -> None:
+    old, new = make_row(failed=[100, 100, 100]), make_row(failed=[5000, 10000, 15000])
 
-    change = index_changes(old, new)["node.failed_requests"].difference
+    change = index_changes(old, new)["node.failed_requests"].relative
     single = index_changes(make_row(failed=[100]), make_row(failed=[400]))["node.failed_requests"]
 
-    # The differences are 290, 300 and 310, and Student's t for two degrees of freedom is 4.303.
-    assert (change.value, change.high) == pytest.approx((300, 300 + 43.03 / 3**0.5), abs=0.01)
+    # The ratio is 100 with a relative deviation of 0.5. Student's t for three runs is 4.303.
+    spread = math.exp(4.303 * 0.5 / math.sqrt(3))
+    assert (1 + change.low, 1 + change.high) == pytest.approx((100 / spread, 100 * spread), 0.001)
     assert single.relative.low is None

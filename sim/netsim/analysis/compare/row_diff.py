@@ -21,6 +21,7 @@ from netsim.analysis.compare.result import SIGNIFICANCE_LEVEL, ChangeVerdict, Me
 from netsim.core.criteria import MIN_RUNS_FOR_T_INTERVAL
 from netsim.core.messages import Message, message
 from netsim.core.stats.compare import compare_means, compute_p_value
+from netsim.core.stats.intervals import Estimate
 from netsim.results.schema.base import SampledEstimate
 from netsim.results.schema.failure_matrix import LEADER_TARGET, MIN_COMPARED_OUTAGE_S, FailureImpact
 from netsim.results.schema.other_work import COMPARED_FIGURES
@@ -60,7 +61,7 @@ def list_row_changes(
     # More load alone fails more requests, so they are compared as seconds of the load.
     verdict = _judge(_to_seconds(before, a.load_rps), _to_seconds(after, b.load_rps), tests)
     failed = _build_change(pair, "failed_requests", (before.value, after.value), verdict)
-    failed = _add_intervals(failed, before, after)
+    failed = _add_interval(failed, before, after)
     yield failed.withhold() if "load" in unknowns else failed
     if old.is_ongoing or new.is_ongoing:  # The other figures grow with the length of the run.
         return
@@ -68,7 +69,7 @@ def list_row_changes(
         verdict = _judge(_to_seconds(old.errors_for_s), _to_seconds(new.errors_for_s), tests)
         values = old.errors_for_s.value, new.errors_for_s.value
         duration = _build_change(pair, "errors_for", values, verdict, "s")
-        duration = _add_intervals(duration, old.errors_for_s, new.errors_for_s)
+        duration = _add_interval(duration, old.errors_for_s, new.errors_for_s)
         yield duration.withhold() if {"load", "nodes"} <= unknowns else duration
     for metric, figure in COMPARED_FIGURES.items():
         was, now = map(figure.read, pair)
@@ -78,13 +79,21 @@ def list_row_changes(
             yield _build_change(pair, metric, (was, now), (conclusive, 1.0), figure.unit)
 
 
-def _add_intervals(change: MetricChange, a: SampledEstimate, b: SampledEstimate) -> MetricChange:
-    """Give a change its confidence intervals, if both sides have enough runs to pair."""
+def _add_interval(change: MetricChange, a: SampledEstimate, b: SampledEstimate) -> MetricChange:
+    """Give a relative change its confidence interval, if both sides have enough runs to pair.
+
+    It is symmetric on a log scale. Outages vary by factors, so a linear one can reach below -100%.
+    """
     is_paired = len(a.samples) == len(b.samples) and None not in (*a.samples, *b.samples)
     if not is_paired or (change.runs or 0) < MIN_RUNS_FOR_T_INTERVAL:
         return change
-    means = compare_means(a.samples, b.samples, paired=True)
-    return change.model_copy(update={"difference": means.difference, "relative": means.relative})
+    linear = compare_means(a.samples, b.samples, paired=True).relative
+    if linear.value is None or linear.high is None or linear.value <= -1:
+        return change
+    ratio = 1 + linear.value
+    spread = math.exp((linear.high - linear.value) / ratio)
+    relative = Estimate(linear.value, ratio / spread - 1, ratio * spread - 1)
+    return change.model_copy(update={"relative": relative})
 
 
 def count_row_tests(pairs: Collection[RowPair]) -> int:
