@@ -57,6 +57,9 @@ class QueueingGoal:
             for (count, cores), time_s in zip(groups, cpu_s, strict=True)
         )
 
+    def is_costly(self, swarm):
+        return False
+
     def is_cheap(self, found):
         return True
 

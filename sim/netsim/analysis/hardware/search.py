@@ -387,11 +387,15 @@ class HardwareSearch:
     def _verify(self, size: Size) -> tuple[Candidate, Attainment]:
         """Return a size with the settings that it needs, and the strongest evidence on it."""
         candidate = self._build(size)
-        found = self._check(candidate, Confidence.DECIDE)
+        swarm = candidate.swarm
+        # Long runs vary little, so the verification is their only plain test.
+        is_costly = isinstance(swarm, Experiment) and self.goal.is_costly(swarm)
+        found = self._check(candidate, Confidence.STEER if is_costly else Confidence.DECIDE)
         if not found.is_met:
             return candidate, found
         # A swarm that has failed a verification is near its limit, and keeps all of its settings.
-        needless = () if self._was_refuted else self._find_needless(candidate)
+        is_cheap = not is_costly and self.goal.is_cheap(found)
+        needless = () if self._was_refuted else self._find_needless(candidate, is_cheap=is_cheap)
         for repairs_left in range(MAX_ROUNDS, -1, -1):
             candidate = self._build(size, needless)
             found = self._check(candidate, Confidence.VERIFY)
@@ -404,10 +408,9 @@ class HardwareSearch:
                 needless = ()
         return candidate, found
 
-    def _find_needless(self, candidate: Candidate) -> Changes:
+    def _find_needless(self, candidate: Candidate, *, is_cheap: bool) -> Changes:
         """Return the kinds of change without which a plain run still passes."""
         needless: Changes = ()
-        is_cheap = self.goal.is_cheap(self._check(candidate, Confidence.DECIDE))
         for_load = tuple(x for x in self.settings if identify_change(x) not in self.events)
         for group in filter(None, (*group_alike(for_load), candidate.replicas)):
             leaner = self._build(candidate.size, (*needless, *group))

@@ -175,10 +175,11 @@ class Purchaser:
 
     def _meet_goals(self, all_nodes: HardwareSearch) -> None:
         """Search with the goals. If that fails, the plan for all nodes up stays."""
+        assert all_nodes.best is not None
         search = self._prepare_search(
             self.load,
             has_goals=True,
-            settings=all_nodes.settings,
+            settings=tuple(x for x in all_nodes.settings if x in all_nodes.best.settings),
             min_replicas=dict(all_nodes.min_replicas),
             bottlenecks=list(all_nodes.bottlenecks),
         )
