@@ -1,6 +1,6 @@
 """Tests a max load by the rule of the verdict: the low end must pass, and the value must not fail.
 
-The runs have a seed that the search has not seen.
+The runs have a seed that the search has not seen. If even the value passes, so does the low end.
 """
 
 from __future__ import annotations
@@ -22,6 +22,8 @@ from netsim.results.schema.summary import LowEndReason
 FRACTIONS = (1.0, 0.93, 0.84, 0.7, 0.5, 0.25, 0.1)
 #: A verdict near a limit needs long runs. If these are costly, the interval spans this factor.
 COSTLY_SPAN = 1.3
+#: That does not take the low end below this fraction of the value.
+MIN_COSTLY_LOW = 0.86
 #: After this many failures, the value is the low end.
 MAX_VALUE_TESTS = 2
 #: A value that fails falls at least by this share.
@@ -32,34 +34,38 @@ def accept(
     runner: Runner, base: Experiment, found: MaxLoad, verdict: Sequence[Evidence]
 ) -> MaxLoad:
     """Return a max load with which plain runs agree. `verdict` is that on the current load."""
-    accepted = _accept_low_end(runner, base, found, verdict)
-    is_tested = accepted.factor.value != found.factor.value
-    return accepted if is_tested or found.exhausted else _accept_value(runner, base, accepted)
-
-
-def _accept_value(runner: Runner, base: Experiment, found: MaxLoad) -> MaxLoad:
-    """Move the value toward the low end until it does not fail."""
-    value, low = found.factor.value, found.factor.low
-    if not (value and low):
+    if not (found.factor.value and found.factor.low):
         return found
+    if found.exhausted:  # A formula has no noise.
+        return _accept_low_end(runner, base, found, verdict)
     if found.is_costly:
-        # A verdict at a limit takes too long. A collapse does not say where in a gap it starts.
-        failure = found.lowest_failure
-        is_gradual = not failure or all(
-            each.kind == "latency" or (each.margin or 0) > -CLEAR_MARGIN for each in failure.missed
-        )
-        value = value if is_gradual else min(value, found.bracket.passing_bound or value)
-        return replace(found, factor=replace(found.factor, value=value))
+        return _accept_low_end(runner, base, _lower_below_collapse(found), verdict)
+    value, has_passed = _accept_value(runner, base, found.factor.value, found.factor.low)
+    found = replace(found, factor=replace(found.factor, value=value))
+    return found if has_passed else _accept_low_end(runner, base, found, verdict)
+
+
+def _lower_below_collapse(found: MaxLoad) -> MaxLoad:
+    """A verdict at a limit takes too long, and a collapse does not say where in a gap it starts."""
+    failure = found.lowest_failure
+    is_gradual = not failure or all(
+        each.kind == "latency" or (each.margin or 0) > -CLEAR_MARGIN for each in failure.missed
+    )
+    value = found.sustained
+    value = value if is_gradual else min(value, found.bracket.passing_bound or value)
+    return replace(found, factor=replace(found.factor, value=value))
+
+
+def _accept_value(runner: Runner, base: Experiment, value: float, low: float) -> tuple[float, bool]:
+    """Move the value toward the low end until it does not fail. Also return whether it passes."""
     for _ in range(MAX_VALUE_TESTS):
         plain = _run_plain(runner, base, value, must_pass=False)
         if plain.status != "fail":
-            break
+            return value, plain.status == "pass"
         # Near a limit, most figures grow at least as the load does, so a narrow miss is close.
         nearby = value * (1 + min(2 * plain.margin, -MIN_STEP))
         value = max(math.sqrt(low * value), nearby)
-    else:
-        value = low
-    return replace(found, factor=replace(found.factor, value=value))
+    return low, False
 
 
 def _accept_low_end(
@@ -70,7 +76,7 @@ def _accept_low_end(
     if not (value and proposed):
         return found
     if found.is_costly and found.factor.high:
-        proposed = min(proposed, found.factor.high / COSTLY_SPAN)
+        proposed = min(proposed, max(found.factor.high / COSTLY_SPAN, MIN_COSTLY_LOW * value))
     tested: dict[float, Evidence] = {}
     low = 0.0
     for load in (fraction * proposed for fraction in FRACTIONS):
@@ -101,6 +107,8 @@ def _run_plain(runner: Runner, base: Experiment, load: float, *, must_pass: bool
     # At the limit, further runs would only leave it open for longer.
     max_runs = rule.max_runs if must_pass else min(rule.max_runs, rule.runs)
     rule = rule._replace(max_runs=max_runs, expected="pass")
+    if must_pass and not rule.early_precision:  # A run that passes clearly speaks for the others.
+        rule = rule._replace(min_runs=1, needs_all_runs=False, trusts_one_pass=True)
     found = take_until_failure(runner.iter_verdict(experiment, rule))
     return find_worst([each for each in found if _objects(each)] or found)
 
