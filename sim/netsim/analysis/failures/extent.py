@@ -16,7 +16,9 @@ from netsim.analysis.experiment.step_sample import choose_step_sample
 from netsim.analysis.failures.screening import NEARLY_FULL, Screener
 from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.failures.validity import NEAR_SATURATION
+from netsim.core.stats.intervals import compute_poisson_interval
 from netsim.core.time_units import PS_PER_S
+from netsim.results.schema.failure_matrix import are_losses_similar
 from netsim.scenario.load_factor import list_request_workloads
 from netsim.simulation.runner.work import RunSize, measure_run
 
@@ -28,6 +30,8 @@ MIN_LIGHT_RPS = 50
 MAX_WORK_FRACTION = 0.9
 #: A row gets the full load if that takes at most this multiple of the work of a light run.
 MAX_FULL_RATE_COST = 2
+#: The 95% interval of a Poisson count of this size is within a fifth of it.
+PRECISE_COUNT = 100
 #: Hundreds of cases can share a screener, and this takes time for each of hundreds of workloads.
 _NO_FAULT_RUNS = WeakKeyDictionary[Screener, tuple[RunSize, float]]()
 
@@ -59,6 +63,18 @@ def choose_extent(series: CaseSeries, load_share: float) -> Extent:
     max_work_s = MAX_FULL_RATE_COST * estimate_work_s(series, light)
     extents = (WHOLE, light._replace(load_share=1.0), light)
     return next(each for each in extents if estimate_work_s(series, each) <= max_work_s)
+
+
+def choose_sharper_extent(series: CaseSeries) -> Extent | None:
+    """Return a higher share of the load, if a light run has counted too few failures for a row."""
+    run = series.figure_runs[0]
+    count = run.impact.failed * run.counted_share
+    bounds = (each / run.counted_share for each in compute_poisson_interval(count))
+    if not count or all(are_losses_similar(run.impact.failed, each) for each in bounds):
+        return None
+    higher = [each for each in LOAD_SHARES if each > run.load_share]
+    enough = (each for each in higher if count * each / run.load_share >= PRECISE_COUNT)
+    return Extent(min(enough, default=higher[0]), bool(run.sample)) if higher else None
 
 
 def _measure_step_share(series: CaseSeries) -> float:

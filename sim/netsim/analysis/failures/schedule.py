@@ -2,7 +2,7 @@
 
 1. Each case gets a first run, of the `extent` that it can afford. If even these exceed the whole
    budget, events get stand-ins. The loss of a zone is also tested with the Raft leader in it,
-   unless its outage lasts anyway.
+   unless its outage lasts anyway. A light run with too few failures gets a higher share.
 2. Every row that `validity` doubts is repeated at the full load, and so is the first row. If a
    repeat agrees with its light run, it also clears the rows with the same doubt that go no further.
    Only beyond `Effort.budget_tasks` can the budget leave a row in doubt.
@@ -27,7 +27,12 @@ from netsim.analysis.experiment.effort import EFFORTS
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import RUNS_TO_AVERAGE, StoppingRule
 from netsim.analysis.failures.alike import STAND_IN_RATIOS
-from netsim.analysis.failures.extent import choose_extent, choose_load_share, estimate_work_s
+from netsim.analysis.failures.extent import (
+    choose_extent,
+    choose_load_share,
+    choose_sharper_extent,
+    estimate_work_s,
+)
 from netsim.analysis.failures.matrix import FailureMatrix, choose_stand_ins
 from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.failures.thresholds import count_needed_runs, count_wanted_runs
@@ -173,6 +178,9 @@ def _simulate_first_runs(matrix: FailureMatrix, cases: Sequence[CaseSeries], sha
 
     def simulate(series: CaseSeries) -> None:
         _simulate_validly(matrix, series, extents[series])
+        is_trusted = series.during and not (series.has_full_rate or list_doubts(series))
+        if is_trusted and (sharper := choose_sharper_extent(series)):
+            _simulate_validly(matrix, series, sharper)
         if not series.runs:
             series.work_s = estimate_work_s(series)
         for with_leader in (each for each in twins if twins[each] is series):
