@@ -104,11 +104,7 @@ def _run_plain(runner: Runner, base: Experiment, load: float, *, must_pass: bool
     """Return the evidence of the verdict at a load that is furthest from passing."""
     steady = replace(base.at_load(load), event="none", scope="load", baseline=None)
     experiment, rule = runner.prepare(steady, Confidence.VERIFY)
-    # At the limit, further runs would only leave it open for longer.
-    max_runs = rule.max_runs if must_pass else min(rule.max_runs, rule.runs)
-    rule = rule._replace(max_runs=max_runs, expected="pass")
-    if must_pass and not rule.early_precision:  # A run that passes clearly speaks for the others.
-        rule = rule._replace(min_runs=1, needs_all_runs=False, trusts_one_pass=True)
+    rule = rule.expect_pass() if must_pass else rule.seek_failure()
     found = take_until_failure(runner.iter_verdict(experiment, rule))
     return find_worst([each for each in found if _objects(each)] or found)
 

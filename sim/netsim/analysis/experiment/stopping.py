@@ -134,6 +134,17 @@ class StoppingRule(NamedTuple):
             min_runs=min(self.min_runs, runs), runs=min(self.runs, runs), max_runs=0
         )
 
+    def expect_pass(self) -> StoppingRule:
+        """Return a copy for which a first run that passes clearly speaks for the others."""
+        rule = self._replace(expected="pass")
+        if self.early_precision:
+            return rule
+        return rule._replace(min_runs=1, needs_all_runs=False, trusts_one_pass=True)
+
+    def seek_failure(self) -> StoppingRule:
+        """Return a copy without further runs, which at a limit only leave it open for longer."""
+        return self._replace(max_runs=min(self.max_runs, self.runs), expected="pass")
+
     def within(self, max_work_s: float, run_work_s: float) -> StoppingRule:
         """Return a copy with the runs that fit into some work, if it may shrink.
 
