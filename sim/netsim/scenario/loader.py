@@ -235,6 +235,8 @@ def parse_scenario(
         ]
     scenario._ignore_rules = tuple(rules)
     scenario._findings = tuple(drop_ignored_findings(dict.fromkeys(findings), rules))
+    if has_assumed_load and overrides.load_rps is not None:
+        scenario._assumed_load_rps = 1 / compute_load_factor_for_rate(scenario, 1)
     scenario = _apply_load(scenario, overrides)
     if has_assumed_load and overrides.load == 1:
         scenario._stated_load_rps = overrides.load_rps

@@ -29,7 +29,13 @@ from netsim.scenario.schema.types import MissingKey, SchemaModel
 RUN_KEYS = ("duration", "warmup", "runs", "thresholds", "faults", "operations")
 #: The keys of a workload that say how much it sends.
 RATE_KEYS = ("rate", "users", "think_time")
-_PRIVATE_RUN_KEYS = ("_overrides", "_sha256", "_stated_load_rps", "_ignores_limits")
+_PRIVATE_RUN_KEYS = (
+    "_overrides",
+    "_sha256",
+    "_stated_load_rps",
+    "_assumed_load_rps",
+    "_ignores_limits",
+)
 #: Takes the place of a result that needs a key which a reduction lacks.
 _NEEDS_MORE = object()
 

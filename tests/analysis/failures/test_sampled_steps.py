@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from netsim import Overrides
 from netsim.analysis.experiment.case import Case, Extent
 from netsim.analysis.experiment.step_sample import choose_step_sample
 from netsim.analysis.failures.cases import list_drains
@@ -91,3 +92,14 @@ def test_sample_stands_only_for_an_update_that_does_little_harm(startup: str) ->
     sampled, whole = simulate_both("update app", **{"services.app.image.startup_time": startup})
 
     assert sampled.figure_runs[0].needs_all_steps == (whole.row.failed.value > 150)
+
+
+def test_failover_of_a_set_whose_members_are_all_drained_counts_once() -> None:
+    members = {f"services.db{i}": "{}" for i in (1, 2, 3)}
+    added = {**members, "replica_sets.db": "{members: [db1, db2, db3], failover: 5s}"}
+    model = build_model(loads(SWARM, overrides=Overrides({"nodes.app.count": 30}, added)))
+
+    drain = choose_step_sample(model, *list_drains(model))
+
+    assert drain.share < 0.5
+    assert drain.weights["db"] == 1

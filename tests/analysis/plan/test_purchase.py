@@ -106,7 +106,7 @@ def test_screen_names_what_the_patch_lacks_and_what_the_worst_failure_takes_down
     text = PurchaseText(found, found.purchase.model_copy(update={"steps": steps}))
 
     assert text.render("out/report.html", verbose=False).endswith("but it lacks step 1.")
-    assert {row[1].rpartition(", with ")[2] for row in text.build_failure_table().rows} == {"db"}
+    assert {row[-1].rpartition(", with ")[2] for row in text.build_failure_table().rows} == {"db"}
 
 
 def test_page_has_at_most_600_words_before_its_details() -> None:

@@ -60,13 +60,6 @@ def is_only_renamed_or_reordered(a: ResultData, b: ResultData, renames: Renames)
     return before != after
 
 
-def list_changed_services(a: ResultData, b: ResultData, renames: Renames) -> list[str]:
-    """Return the new names of the services whose settings differ."""
-    before, after = (side.inputs.get("services") or {} for side in (a, b))
-    changes = _diff_values(before, after, (), renames)
-    return list(dict.fromkeys(str(path[0]) for path, _, _ in changes))
-
-
 def _get_section_sort_key(key: str | int) -> int:
     is_option = str(key).startswith("--") or key == BUILD_INPUT
     return _SORT_RANK_BY_SCENARIO_SECTION.get(

@@ -138,4 +138,6 @@ def _sample_nodes(model: Model, case: Case, min_nodes: float) -> StepSample:
             drained.update(kinds_by_node[name])
     weights = {kind: total[kind] / drained[kind] for kind in total}
     weights |= {name: weights[f"nodes.{model.nodes[name].group}"] for name in nodes}
+    for name, spec in model.scenario.replica_sets.items():  # A failover is blamed on the set.
+        weights[name] = max(weights.get(member, 1.0) for member in spec.members)
     return StepSample(len(chosen), len(nodes), nodes=tuple(chosen), weights=weights)

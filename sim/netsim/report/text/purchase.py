@@ -229,9 +229,7 @@ class PurchaseText:
             for name, rps, row in stages
             if row and rps
         ]
-        return FormattedTable(
-            ("When", "Worst case", "Errors for", "Failed requests in 30 min"), rows
-        )
+        return FormattedTable(("When", "Errors for", "Failed in 30 min", "Worst case"), rows)
 
     def _describe_failure(self, row: FailureImpact) -> tuple[str, str, str]:
         event = format_failure_condition(row).removeprefix("if ")
@@ -241,7 +239,7 @@ class PurchaseText:
             down = join_with_conjunction(row.screening.services_down, limit=MAX_NAMED_SERVICES)
             event += f", with {down}"
         figures = format_error_duration(row), format_failures(row, {})
-        return self._rename(event), *(each.value for each in figures)  # type: ignore[return-value]
+        return figures[0].value, figures[1].value, self._rename(event)
 
     def list_assumptions(self) -> Iterator[str]:
         """Yield what could change the answer."""

@@ -304,6 +304,7 @@ class Scenario(SchemaModel):
     _tree: YamlNode | None = PrivateAttr(default=None)
     _overrides: Overrides = PrivateAttr(default=Overrides())
     _stated_load_rps: float | None = PrivateAttr(default=None)
+    _assumed_load_rps: float | None = PrivateAttr(default=None)
     _ignore_rules: tuple[IgnoreRule, ...] = PrivateAttr(default=())
     _ignores_limits: bool = PrivateAttr(default=False)
     _findings: tuple[Finding, ...] = PrivateAttr(default=())
@@ -426,6 +427,12 @@ class Scenario(SchemaModel):
     def stated_load_rps(self) -> float | None:
         """The rate with which `--load` has replaced an assumed load, if it has."""
         return self._stated_load_rps
+
+    @property
+    def known_load_rps(self) -> float | None:
+        """The same rate, times any factor by which the load has been scaled since."""
+        assumed_rps = self._assumed_load_rps
+        return assumed_rps and float(f"{assumed_rps * self.overrides.load:.12g}")
 
     @property
     def guesses(self) -> tuple[Guess, ...]:
