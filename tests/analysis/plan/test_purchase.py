@@ -106,7 +106,9 @@ def test_screen_names_what_the_patch_lacks_and_what_the_worst_failure_takes_down
     text = PurchaseText(found, found.purchase.model_copy(update={"steps": steps}))
 
     assert text.render("out/report.html", verbose=False).endswith("but it lacks step 1.")
-    assert {row[-1].rpartition(", with ")[2] for row in text.build_failure_table().rows} == {"db"}
+    assert {
+        row[-1].rpartition(" nothing replaces ")[2] for row in text.build_failure_table().rows
+    } == {"db"}
 
 
 def test_page_has_at_most_600_words_before_its_details() -> None:
@@ -195,3 +197,13 @@ def test_fewest_nodes_come_with_the_replicas_that_they_need() -> None:
 
     assert (found.summary.value, found.set) == (5, {"services.web.replicas": "15"})
     assert max(point.at for point in found.points) <= 50
+
+
+def test_worst_failure_can_be_that_of_a_node_in_no_zone(tmp_path: Path) -> None:
+    text = SHOP.replace("networks: {shop: {}}", "  data: {cores: 2}\nnetworks: {shop: {}}")
+    (tmp_path / "shop.yaml").write_text(text.replace("== manager-1", "== data-1"))
+
+    found = netsim.plan(tmp_path / "shop.yaml", overrides=netsim.Overrides(load=1.2))
+    worst = found.purchase.worst_before
+
+    assert (worst.target, worst.is_ongoing) == ("data-1", True)

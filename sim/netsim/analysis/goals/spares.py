@@ -193,9 +193,11 @@ def iter_crashes(
             continue
         # Swarm can choose other nodes for the tasks in each run.
         runs = rule.runs if case.description.services else 1
+        is_costly = False
         if rule.may_shrink:
             first = runner.decide(peak.during(case))
-            runs = min(runs, int(runner.effort.experiment_s / (runner.measure_work_s(first) or 1)))
+            affordable = int(runner.effort.experiment_s / (runner.measure_work_s(first) or 1))
+            runs, is_costly = min(runs, affordable), not affordable
         during = runner.decide(peak.during(case), EVENT.at_most(max(1, runs)))
         damage = find_damage(during)
         # A service that comes back elsewhere does not excuse the other effects of the crash.
@@ -207,8 +209,10 @@ def iter_crashes(
             continue
         if during.runs:
             after = peak.after(find_worst_run(during.case_runs))
-            further_rule = rule if during.status == "pass" else None
-            found = _get_clear_tail(runner, during) or runner.decide(after, further_rule)
+            # A costly run has so many requests that its values decide.
+            further_rule = rule if during.status == "pass" and not is_costly else None
+            tail = _get_clear_tail(runner, during, 0.0 if is_costly else CLEAR_MARGIN)
+            found = tail or runner.decide(after, further_rule)
             yield replace(found, checks=[x for x in found.checks if not goal.accepts(x)])
         if during.status != "pass":
             yield during
@@ -255,13 +259,14 @@ def _screen_cases(
     return ((case, x) for case, x in screened.items() if stand_ins.get(case, case) is case)
 
 
-def _get_clear_tail(runner: Runner, during: Evidence) -> Evidence | None:
+def _get_clear_tail(runner: Runner, during: Evidence, min_margin: float) -> Evidence | None:
     """Return the end of an event's costly runs, if it passes so clearly that no more are needed."""
     tail = during.tail
     if tail is None or during.survivors or runner.is_cheap_to_repeat(during, runs=1):
         return None
     margins = (each.margin or 0 for each in tail.checks if not each.implicit)
-    is_clear = tail.status == "pass" and min(margins, default=1) > CLEAR_MARGIN
+    status = tail.status if min_margin else tail.point_status
+    is_clear = status == "pass" and min(margins, default=1) > min_margin
     return tail if is_clear else None
 
 

@@ -18,7 +18,7 @@ VERDICTS_PER_SEARCH = 4
 
 
 def size_more_nodes(runner: Runner, spares: NPlus, swarm: Experiment) -> ScenarioChange | None:
-    """Return the nodes that a swarm lacks at its load, with their replicas.
+    """Return the nodes that a swarm lacks at its load, with their replicas, if they are enough.
 
     If the budget has no room for a search, the size is the calculated one, and the caller's runs
     are its first test. The caller seeks the other settings.
@@ -26,17 +26,14 @@ def size_more_nodes(runner: Runner, spares: NPlus, swarm: Experiment) -> Scenari
     offers = offer_more_nodes(swarm.system)
     search = HardwareSearch(swarm, Goal(runner, spares), [offers], veto=_veto_other_settings)
     calculated = search.calculate()
-    best = None
+    candidates = [calculated, search.calculate_next()]
     if isinstance(calculated.swarm, Experiment) and not check_deployment(calculated.swarm):
         _, rule = runner.prepare(calculated.swarm, Confidence.DECIDE)
         work_s = VERDICTS_PER_SEARCH * rule.min_runs * runner.estimate_run_work_s(calculated.swarm)
-        if runner.can_afford(work_s) and search.run():
-            best = search.best
-    for candidate in filter(None, (best, calculated, search.calculate_next())):
-        changes = candidate.list_changes(swarm.system)
-        if candidate.size.list_purchases(swarm.system) or (changes and candidate is best):
-            return join_changes(changes)
-    return None
+        if runner.can_afford(work_s):
+            candidates = [search.best] if search.run() else []
+    bought = (x for x in candidates if x and x.size.list_purchases(swarm.system))
+    return next((join_changes(each.list_changes(swarm.system)) for each in bought), None)
 
 
 def _veto_other_settings(change: ScenarioChange) -> Message | None:

@@ -395,7 +395,9 @@ class HardwareSearch:
             return candidate, found
         # A swarm that has failed a verification is near its limit, and keeps all of its settings.
         is_cheap = not is_costly and self.goal.is_cheap(found)
-        needless = () if self._was_refuted else self._find_needless(candidate, is_cheap=is_cheap)
+        # So does one whose events take long, because steering does not show what these need.
+        keeps_all = self._was_refuted or (is_costly and self.goal.spares.has_events)
+        needless = () if keeps_all else self._find_needless(candidate, is_cheap=is_cheap)
         for repairs_left in range(MAX_ROUNDS, -1, -1):
             candidate = self._build(size, needless)
             found = self._check(candidate, Confidence.VERIFY)

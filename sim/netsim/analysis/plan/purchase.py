@@ -182,6 +182,7 @@ class Purchaser:
             settings=tuple(x for x in all_nodes.settings if x in all_nodes.best.settings),
             min_replicas=dict(all_nodes.min_replicas),
             bottlenecks=list(all_nodes.bottlenecks),
+            reasons=dict(all_nodes.reasons),
         )
         if self._run_search(search, "verified"):
             return
@@ -315,17 +316,16 @@ class Purchaser:
         return search.run(first_load=first_load)
 
     def _find_worst_failure(self, base: Experiment) -> FailureImpact | None:
-        """Return the worst loss of a zone or, without zones, of a node."""
+        """Return the worst loss of a node or a zone."""
         runner = self.planner.runner
         # No threshold on the matrix may add rows, or runs to them.
         kept = tuple(x for x in base.system.thresholds if not is_about_failures(x))
         base = replace(base, thresholds=kept)
         original: Evidence = runner.decide(base)
         model = runner.models.get(base.loaded)
-        kind = "zone" if base.system.list_zone_labels() else "node"
-        matrix = FailureMatrix(
-            runner, base, original, events=[parse_event_pattern(f"{kind}=*", model)]
-        )
+        kinds = ("zone", "node") if base.system.list_zone_labels() else ("node",)
+        events = [parse_event_pattern(f"{kind}=*", model) for kind in kinds]
+        matrix = FailureMatrix(runner, base, original, events=events)
         # The user knows of the accepted outages, and pays to survive the others.
         is_accepted = self.planner.goal.list_accepted_on
         matrix.series[:] = [x for x in matrix.series if not is_accepted(x.case)] or matrix.series

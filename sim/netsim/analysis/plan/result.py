@@ -336,7 +336,7 @@ class Purchase(AnalysisModel):
         command: The command for that run.
         limit: Why there is no plan, if there is none.
         event: The failure or update that no plan lets the swarm survive.
-        worst_before: Today's worst loss of a zone or, without zones, of a node.
+        worst_before: Today's worst loss of a node or a zone.
         worst_after: The same after all steps, at `verified_rps`.
         defaults: The defaults that decide today's max load.
         assumed: The keys whose values an import has only assumed.

@@ -45,7 +45,7 @@ OnVeto = Callable[[ScenarioChange, Message], None]
 #: Returns why a change may not be added to the earlier ones, or None.
 Veto = Callable[
     [Changes, ScenarioChange], Message | None
-]  #: Returns the nodes and replicas that a swarm lacks, or None if more nodes do not help it.
+]  #: Returns the nodes and replicas that a swarm lacks, or None if they alone are not enough.
 SizeNodes = Callable[[Experiment], ScenarioChange | None]
 
 #: The most settings, and the most purchases, that are simulated for one step.
@@ -331,16 +331,20 @@ class ChangeSearch:
     def _iter_sized(
         self, changes: Changes, proposals: Iterable[ScenarioChange]
     ) -> Iterator[ScenarioChange]:
-        """Yield some proposals, with one answer of `size_nodes` for all that add workers."""
+        """Yield some proposals, with one answer of `size_nodes` for all that add workers.
+
+        Without an answer, they are only a step toward the goal, and keep their own counts.
+        """
+        size_nodes = self.size_nodes
+        find_nodes = cache(lambda: size_nodes and size_nodes(self.apply(changes)))
         is_sized = False
         for change in proposals:
-            if not (self.size_nodes and change.adds_workers):
+            nodes = find_nodes() if change.adds_workers else None
+            if nodes is None:
                 yield change
-            elif not is_sized:
+            elif not is_sized and self._can_add(changes, nodes):
                 is_sized = True
-                nodes = self.size_nodes(self.apply(changes))
-                if nodes and self._can_add(changes, nodes):
-                    yield nodes
+                yield nodes
 
     def _try_batch(
         self, goal: Objective[Any], changes: Changes, batch: Sequence[ScenarioChange]

@@ -237,7 +237,7 @@ class PurchaseText:
             event += f", and {join_with_conjunction(row.lost_data)} loses its data"
         elif row.is_ongoing and row.screening and row.screening.services_down:
             down = join_with_conjunction(row.screening.services_down, limit=MAX_NAMED_SERVICES)
-            event += f", with {down}"
+            event += f", and nothing replaces {down}"
         figures = format_error_duration(row), format_failures(row, {})
         return figures[0].value, figures[1].value, self._rename(event)
 
