@@ -152,7 +152,7 @@ def test_cheapest_matches_cpu_arithmetic(
     keys = ("machine", "count", "monthly_cost", "currency")
     assert tuple(document[key] for key in keys) == (*answer, "EUR")
     reasons = {c.machine: c.reason.code for c in plan.candidates if c.status == "fail" and c.reason}
-    assert reasons["tiny"] == "analysis.invalid_scenario"
+    assert reasons["tiny"] == "analysis.too_little_memory"
     assert reasons["burstable"] == reasons["small"] == "analysis.too_few_cpus"
     (best,) = (each for each in plan.candidates if each.status == "pass")
     # The quick search for the maximum load has a tolerance of 8%.
@@ -172,7 +172,8 @@ def test_cheapest_is_impossible_if_no_hardware_meets_the_threshold(tmp_path: Pat
     )
 
     assert (plan.status, plan.machine) == ("impossible", None)
-    assert [each.status for each in plan.candidates] == ["fail"] * 4
+    rows = {(each.machine, each.status) for each in plan.candidates}
+    assert rows == {(name, "fail") for name in ("tiny", "burstable", "small", "large")}
 
 
 @pytest.mark.full
@@ -237,11 +238,11 @@ def test_cheapest_adds_the_replicas_that_no_machine_can_replace(tmp_path: Path) 
 
     plan = find_cheapest(tmp_path, limited)
 
-    # With the margin, the load needs 3 CPUs, which is 70% of 4.3.
-    assert plan.set == {"services.web.replicas": "5"}
-    assert "+    replicas: 5" in plan.diff.splitlines()
+    # With the margin, the load needs 3 CPUs, which is 65% of 4.6. Two nodes share six evenly.
+    assert plan.set == {"services.web.replicas": "6"}
+    assert "+    replicas: 6" in plan.diff.splitlines()
     assert plan.status == "found"
-    assert "+    replicas: 5" in render_plan_text(plan)
+    assert "+    replicas: 6" in render_plan_text(plan)
 
 
 @pytest.mark.full

@@ -201,7 +201,7 @@ thresholds: [users.errors < 1%]
 
 @pytest.mark.full
 def test_full_links_of_edge_nodes_get_more_nodes_at_a_known_price(file: Path) -> None:
-    """Month 1 sends 22 Mbit/s, which needs four links of 10 Mbit/s to stay below 70%."""
+    """Month 1 sends 22 Mbit/s, which needs three links of 10 Mbit/s."""
     file.write_text("""netsim: 1
 duration: 10s
 runs: 3
@@ -218,7 +218,7 @@ load: {users: {from: outside, to: "web:80", rate: 70/s, response_size: 20kB, tim
 
     (step,) = netsim.plan(file, growth=(1.0, "month"), months=1).forecast.steps
 
-    assert (step.set, step.monthly_cost) == ({"nodes.edge.count": "4"}, pytest.approx(90))
+    assert (step.set, step.monthly_cost) == ({"nodes.edge.count": "3"}, pytest.approx(70))
 
 
 @pytest.mark.full

@@ -295,7 +295,9 @@ def _reject_certain_loss(
 def list_nodes_down(evidence: Evidence) -> tuple[str, ...]:
     """Return the nodes or the spine that failed in an experiment."""
     case = evidence.experiment.case
-    return tuple(dict.fromkeys(case.subject.split(","))) if case and case.loses_hardware else ()
+    if case and case.loses_hardware:
+        return tuple(dict.fromkeys(case.subject.split(",")))
+    return evidence.experiment.nodes_down
 
 
 def list_measured_checks(evidence: Evidence) -> tuple[ThresholdResult, ...]:

@@ -116,7 +116,8 @@ class Estimate:
         tasks = self._count_tasks(nodes, left)
         work = self._get("cpus") + tasks * self._get("background_cpus")
         mean = (work / left) @ self._shares
-        fullest = np.where(self._get("is_spread"), 1 / left, np.ceil(tasks / left - 1e-9) / tasks)
+        is_even = (self._get("is_spread") > 0) | (self._get("tasks") == 0)  # A global task stays.
+        fullest = np.where(is_even, 1 / left, np.ceil(tasks / left - 1e-9) / tasks)
         is_host = self._shares > 0
         excess = (work * fullest)[..., None] - (work / left)[..., None] * self._shares
         busiest = mean + np.where(is_host, excess, 0).max(axis=1, initial=0)

@@ -161,7 +161,8 @@ class CapacityPlanner:
                 rule = LOAD._replace(runs=self.options.max_runs) if tolerance else LOAD
                 rule = rule.at_most(self.options.max_runs)
                 search = self.search_loads(alone, rule, tolerance or TOLERANCE, record)
-                search = search and accept(self.runner, alone, search, ())
+                if search and not tolerance:  # A given one needs more runs than a verdict has.
+                    search = accept(self.runner, alone, search, ())
         if search is None:
             passed = (x.at or 0 for x in self.evaluated_points if x.runs > 1 and x.status == "pass")
             return summary.model_copy(update={"low": max(passed, default=None)})

@@ -53,8 +53,9 @@ from netsim.scenario.schema.root import Scenario
 
 #: The worst failure is sought among this many, which screening expects to be the worst.
 MAX_SIMULATED_LOSSES = 3
-#: If no plan reaches the load, these shares of the highest one are planned for in turn.
-LOWER_LOAD_SHARES = (1, 0.9)
+#: If no plan reaches the load, these shares of the highest one are planned for in turn. At that
+#: load itself, a plan would pass only with some seeds.
+LOWER_LOAD_SHARES = (0.93, 0.84)
 
 
 @dataclass
