@@ -153,7 +153,8 @@ def test_cheapest_matches_cpu_arithmetic(
     assert tuple(document[key] for key in keys) == (*answer, "EUR")
     reasons = {c.machine: c.reason.code for c in plan.candidates if c.status == "fail" and c.reason}
     assert reasons["tiny"] == "analysis.too_little_memory"
-    assert reasons["burstable"] == reasons["small"] == "analysis.too_few_cpus"
+    assert reasons["burstable"] == "analysis.too_few_cpus"
+    assert reasons["small"] == ("purchase.too_busy" if n_plus else "analysis.too_few_cpus")
     (best,) = (each for each in plan.candidates if each.status == "pass")
     # The quick search for the maximum load has a tolerance of 8%.
     assert 1 + (best.headroom or 0) == pytest.approx(cpus / 2.5, rel=0.08)
