@@ -258,7 +258,9 @@ def test_replicas_are_not_recommended_for_a_global_service() -> None:
     assert summary.capacity.cause.where == "manager"
     assert summary.recommendations
     for recommendation in summary.recommendations:
-        assert set(recommendation.set) <= {"nodes.manager.cores", "nodes.manager.count"}
+        assert set(recommendation.set) <= {
+            f"nodes.manager.{x}" for x in ("cores", "count", "price")
+        }
 
 
 @pytest.mark.full

@@ -1,6 +1,6 @@
 """Tests a max load by the rule of the verdict: the low end must pass, and the value must not fail.
 
-The runs have a seed that the search has not seen. If even the value passes, so does the low end.
+The runs have a seed that the search has not seen. A clear pass of the value covers the low end.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ FRACTIONS = (1.0, 0.93, 0.84, 0.7, 0.5, 0.25, 0.1)
 COSTLY_SPAN = 1.3
 #: That does not take the low end below this fraction of the value.
 MIN_COSTLY_LOW = 0.86
-#: After this many failures, the value is the low end.
+#: After this many failures, the value is the proposed low end.
 MAX_VALUE_TESTS = 2
 #: A value that fails falls at least by this share.
 MIN_STEP = 0.01
@@ -41,7 +41,9 @@ def accept(
     if found.is_costly:
         return _accept_low_end(runner, base, _lower_below_collapse(found), verdict)
     value, has_passed = _accept_value(runner, base, found.factor.value, found.factor.low)
-    found = replace(found, factor=replace(found.factor, value=value))
+    # A value that has fallen to the low end has failures just above it.
+    low = found.factor.low if value > found.factor.low else FRACTIONS[1] * value
+    found = replace(found, factor=replace(found.factor, value=value, low=low))
     return found if has_passed else _accept_low_end(runner, base, found, verdict)
 
 
@@ -57,11 +59,11 @@ def _lower_below_collapse(found: MaxLoad) -> MaxLoad:
 
 
 def _accept_value(runner: Runner, base: Experiment, value: float, low: float) -> tuple[float, bool]:
-    """Move the value toward the low end until it does not fail. Also return whether it passes."""
+    """Move the value toward the low end until it does not fail. Also say if it clearly passes."""
     for _ in range(MAX_VALUE_TESTS):
         plain = _run_plain(runner, base, value, must_pass=False)
         if plain.status != "fail":
-            return value, plain.status == "pass"
+            return value, plain.status == "pass" and plain.margin > CLEAR_MARGIN
         # Near a limit, most figures grow at least as the load does, so a narrow miss is close.
         nearby = value * (1 + min(2 * plain.margin, -MIN_STEP))
         value = max(math.sqrt(low * value), nearby)

@@ -135,11 +135,8 @@ class StoppingRule(NamedTuple):
         )
 
     def expect_pass(self) -> StoppingRule:
-        """Return a copy for which a first run that passes clearly speaks for the others."""
-        rule = self._replace(expected="pass")
-        if self.early_precision:
-            return rule
-        return rule._replace(min_runs=1, needs_all_runs=False, trusts_one_pass=True)
+        """Return a copy for which the first run of a large scenario is enough, if it passes."""
+        return self._replace(expected="pass")
 
     def seek_failure(self) -> StoppingRule:
         """Return a copy without further runs, which at a limit only leave it open for longer."""
