@@ -41,10 +41,11 @@ def accept(
     if found.is_costly:
         return _accept_low_end(runner, base, _lower_below_collapse(found), verdict)
     value, has_passed = _accept_value(runner, base, found.factor.value, found.factor.low)
-    # A value that has fallen to the low end has failures just above it.
-    low = found.factor.low if value > found.factor.low else FRACTIONS[1] * value
-    found = replace(found, factor=replace(found.factor, value=value, low=low))
-    return found if has_passed else _accept_low_end(runner, base, found, verdict)
+    found = replace(found, factor=replace(found.factor, value=value))
+    found = found if has_passed else _accept_low_end(runner, base, found, verdict)
+    if found.factor.low == value:  # The value has fallen to it, so loads just above it fail.
+        return replace(found, factor=replace(found.factor, low=FRACTIONS[1] * value))
+    return found
 
 
 def _lower_below_collapse(found: MaxLoad) -> MaxLoad:
