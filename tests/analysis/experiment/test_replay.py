@@ -15,7 +15,6 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.replay import describe_command, list_commands
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
-from netsim.analysis.inputs.loading import loads
 from netsim.cli.main import main
 from netsim.results.thresholds.judge import select_reported
 from tests.analysis.failures.scenarios import SHOP
@@ -94,10 +93,10 @@ def test_plain_run_repeats_each_kind_of_evidence(
             ], command
 
 
-def test_command_for_a_multiple_of_a_stated_rate_gives_the_rate() -> None:
+def test_command_for_a_multiple_of_a_stated_rate_gives_the_rate(tmp_path: Path) -> None:
     """With a factor, the load of a stack file would stay assumed, and get no verdict."""
-    stack = 'services: {web: {image: nginx, ports: ["80:80"]}}'
-    scenario = loads(stack, overrides=Overrides(load_rps=100))
+    (tmp_path / "stack.yml").write_text('services: {web: {image: nginx, ports: ["80:80"]}}')
+    scenario = netsim.load(tmp_path / "stack.yml", Overrides(load_rps=100))
 
     command = describe_command(
         Experiment(scenario).at_load(5).loaded, seed=1, runs=None, engine="auto", effort="verdict"

@@ -161,7 +161,9 @@ class CapacityPlanner:
                 rule = LOAD._replace(runs=self.options.max_runs) if tolerance else LOAD
                 rule = rule.at_most(self.options.max_runs)
                 search = self.search_loads(alone, rule, tolerance or TOLERANCE, record)
-                if search and not tolerance:  # A given one needs more runs than a verdict has.
+                # With a tolerance, the search has more runs than a verdict, and these may decide.
+                passed = search.highest_pass if search and tolerance else None
+                if search and not (passed and passed.status == "pass"):
                     search = accept(self.runner, alone, search, ())
         if search is None:
             passed = (x.at or 0 for x in self.evaluated_points if x.runs > 1 and x.status == "pass")
