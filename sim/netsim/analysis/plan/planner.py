@@ -162,8 +162,8 @@ class CapacityPlanner:
                 rule = rule.at_most(self.options.max_runs)
                 search = self.search_loads(alone, rule, tolerance or TOLERANCE, record)
                 # With a tolerance, the search has more runs than a verdict, and these may decide.
-                passed = search.highest_pass if search and tolerance else None
-                if search and not (passed and passed.status == "pass"):
+                highest = search.highest_pass if search and tolerance else None
+                if search and not (highest and highest.status == "pass"):
                     search = accept(self.runner, alone, search, ())
         if search is None:
             passed = (x.at or 0 for x in self.evaluated_points if x.runs > 1 and x.status == "pass")
