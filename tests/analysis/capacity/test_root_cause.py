@@ -318,6 +318,35 @@ def test_balancing_is_the_cause_if_it_fills_one_task_while_the_mean_is_low(
     assert not is_uneven or cause.imbalance.even_factor == pytest.approx(5, rel=0.01)
 
 
+@pytest.mark.parametrize(
+    ("requests", "factor", "kind", "is_uneven"),
+    [
+        ((4400, 1900, 1900, 1800), 1.5, "latency", False),  # The busiest task is 53% busy.
+        ((4400, 1900, 1900, 1800), 2.7, "latency", True),  # Here, it is 95% busy.
+        ((7000, 1000, 1000, 1000), 1.1, "latency", True),  # 62%, but most requests meet that.
+        ((4400, 1900, 1900, 1800), 1.5, "errors", True),
+    ],
+)
+def test_mild_imbalance_does_not_explain_a_latency_that_fails_while_all_tasks_have_room(
+    requests: tuple[int, ...], factor: float, kind: str, *, is_uneven: bool
+) -> None:
+    """Evenly loaded, the workers are 20% busy at the current load."""
+    trial = make_trial(
+        make_web("replicas: 4, work: {io_wait: 20ms, workers: 5}", load=send("rate: 200/s")),
+        connections=connect(),
+        endpoints=make_endpoints(web=list(map(make_task, requests))),
+    )
+    runner = Relievable({"workers": 1}, {"workers": 0.5})
+    found = runner.find_max_load(factor, kind)
+    for load, evidence in found.evidence.items():
+        found.evidence[load] = replace(evidence, metrics=trial.metrics)
+        get_trial(found.evidence[load]).bottleneck_candidates = runner.candidates
+
+    cause = root_cause.find_root_cause(runner, found)
+
+    assert cause.to_cause().code == ("imbalance" if is_uneven else "workers")
+
+
 @cache
 def make_uneven_shop() -> Trial:
     """Return a trial in which one task of db gets most of the calls, which are large."""

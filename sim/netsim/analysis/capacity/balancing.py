@@ -8,7 +8,7 @@ from netsim.analysis.capacity.bottlenecks.base import BottleneckCandidate, Trial
 from netsim.analysis.capacity.diagnosis import Diagnosis
 from netsim.analysis.capacity.trial import Trial
 from netsim.core.cause import Cause, CauseCode, has_trait
-from netsim.core.criteria import MIN_IMBALANCE_RATIO
+from netsim.core.criteria import BUSY_UTILIZATION, MIN_IMBALANCE_RATIO
 from netsim.core.messages import message
 from netsim.network.demand.compute import compute_demand
 from netsim.network.demand.ranking import find_saturations
@@ -66,6 +66,17 @@ def _measure_busiest_share(trial: TrialMeasurements, service: str) -> float:
     return fmean(shares)
 
 
+def _measure_crowding(trial: TrialMeasurements, service: str) -> float:
+    """Return the load of the task that an average request meets, as a multiple of the even load."""
+    tasks = len(trial.model.tasks_of(service))
+    ratios = []
+    for run in trial.records:
+        counts = [task.requests for task in run.endpoints[service].tasks.values()]
+        total = max(1, sum(counts))
+        ratios.append(tasks * sum((count / total) ** 2 for count in counts))
+    return fmean(ratios)
+
+
 def _find_mechanism(
     trial: TrialMeasurements, usage: ConnectionUsage, caller: str | None
 ) -> BalancingMechanism | None:
@@ -103,7 +114,12 @@ def _keeps_connections(trial: TrialMeasurements, caller: str | None, callee: str
 
 
 def find_limiting_imbalance(
-    current: Trial, failing: Trial, bottleneck: BottleneckCandidate, max_load_factor: float
+    current: Trial,
+    failing: Trial,
+    bottleneck: BottleneckCandidate,
+    max_load_factor: float,
+    *,
+    is_too_slow: bool,
 ) -> UnevenBalancing | None:
     """Return the balancing that fills a bottleneck at a few tasks while it is idle on average.
 
@@ -112,6 +128,7 @@ def find_limiting_imbalance(
         failing: Those at a load above the max load.
         bottleneck: The resource that is full there.
         max_load_factor: The max load, as a multiple of the current load.
+        is_too_slow: Whether a threshold on the latency sets the max load.
     """
     demand = current.get_demand(bottleneck) or max(current.demands.values(), default=0.0)
     if demand * max_load_factor > MAX_MEAN_UTILIZATION:
@@ -119,6 +136,8 @@ def find_limiting_imbalance(
     service = _find_uneven_service(failing, bottleneck)
     balancing = explain_balancing(failing, service) if service else None
     if balancing is None:
+        return None
+    if is_too_slow and not _explains_latency(failing, balancing, demand * max_load_factor):
         return None
     saturations = find_saturations(current.model, current.model).values()
     even_factor = min((each.factor for each in saturations), default=0.0)
@@ -128,6 +147,19 @@ def find_limiting_imbalance(
     if any(each.metric != "errors" for each in parse_thresholds(failing.scenario)):
         return balancing
     return balancing.model_copy(update={"even_factor": even_factor})
+
+
+def _explains_latency(trial: Trial, balancing: UnevenBalancing, mean_utilization: float) -> bool:
+    """Return whether even balancing would let a clearly higher load meet a latency threshold.
+
+    A threshold near the idle latency fails while even the busiest task has room. Slow requests then
+    come from all tasks, so even balancing gains only what it spares an average request.
+    """
+    if balancing.mechanism == "aligned_round_robin":  # The shares do not show its bursts.
+        return True
+    if mean_utilization * balancing.busiest_share * balancing.tasks >= BUSY_UTILIZATION:
+        return True
+    return _measure_crowding(trial, balancing.service) >= MIN_IMBALANCE_RATIO
 
 
 def _find_uneven_service(trial: Trial, bottleneck: BottleneckCandidate) -> str | None:

@@ -84,7 +84,11 @@ def find_root_cause(runner: Runner, search: MaxLoad) -> RootCause | None:
     factor = search.factor.value
     if not (cause and current and failing and factor):
         return cause
-    imbalance = balancing.find_limiting_imbalance(current, failing, cause.bottleneck, factor)
+    _, check = find_first_miss(search)
+    is_too_slow = check is not None and check.kind == "latency"
+    imbalance = balancing.find_limiting_imbalance(
+        current, failing, cause.bottleneck, factor, is_too_slow=is_too_slow
+    )
     return cause._replace(imbalance=imbalance)
 
 
