@@ -12,6 +12,7 @@ import netsim
 from netsim.analysis.what_if.changes import edit_files
 from netsim.analysis.what_if.controls import list_controls
 from netsim.analysis.what_if.state import WhatIfState
+from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.overrides import Overrides
 from tests.helpers import REPO_ROOT
 
@@ -84,10 +85,17 @@ COMPOSE_FIELDS = [
     {"services.web.replicas": "0"},
     {"services.proxy.replicas": "0"},
     {"services.orders.replicas": "0"},
+    {"services.postgres.replicas": "0"},
+    {"services.blog.replicas": "0"},
+    {"services.wiki.replicas": "2"},
+    {"services.traefik.replicas": "0"},
     {"services.db.update_config.order": "start-first"},
     {"services.web.update_config.order": "start-first", "services.web.ports": "host"},
     {"networks.back.encrypted": "true"},
 ]
+#: The stack of each service that `one-app.yml` lacks.
+FILE_BY_SERVICE = dict.fromkeys(("proxy", "orders"), "two-apps.yml")
+FILE_BY_SERVICE |= dict.fromkeys(("postgres", "blog", "wiki", "traefik"), "sites.yml")
 
 
 @pytest.mark.slow
@@ -96,7 +104,7 @@ COMPOSE_FIELDS = [
 def test_stack_with_the_diff_has_the_findings_and_verdict_of_the_page(
     typed: dict[str, str], tmp_path: Path
 ) -> None:
-    name = "two-apps.yml" if min(typed).split(".")[1] in ("proxy", "orders") else "one-app.yml"
+    name = FILE_BY_SERVICE.get(min(typed).split(".")[1], "one-app.yml")
     file = Path(shutil.copy(Path(__file__).with_name(name), tmp_path))
     address, overrides = ask(file, {"typed": typed})
     expected = summarize(file, overrides)
@@ -114,7 +122,7 @@ def test_stack_with_the_diff_has_the_findings_and_verdict_of_the_page(
 
 def summarize(file: Path, overrides: Overrides) -> tuple:
     """Return the fields, findings and verdict, with what a stack file cannot say."""
-    cpu_times = {f"services.{name}.work.cpu": "2ms" for name in netsim.load(file).services}
+    cpu_times = {f"services.{name}.work.cpu": "2ms" for name in list_reached(file, overrides)}
     known = Overrides(cpu_times, load_rps=10, nodes="3x4")
     scenario = netsim.load(file, known.merge(overrides))
     result = netsim.run(scenario, runs=1, effort="verdict")
@@ -122,7 +130,29 @@ def summarize(file: Path, overrides: Overrides) -> tuple:
     for name, service in scenario.services.items():
         if not service.enabled_healthcheck:
             given.pop(f"services.{name}.healthcheck.start_period", None)
-    return given, sorted(each.code for each in result.findings), result.status
+    (path,) = (each.detail for each in result.findings if each.code == "request-path")
+    return given, sorted(each.code for each in result.findings), path, result.status
+
+
+def list_reached(file: Path, overrides: Overrides) -> set[str]:
+    scenario = netsim.load(file, overrides)
+    return set(scenario.services).difference(list_unreached_services(scenario))
+
+
+@pytest.mark.parametrize(
+    ("name", "replicas", "reached"),
+    [
+        ("postgres", 0, "traefik shop blog"),
+        ("blog", 0, "traefik shop postgres"),
+        ("wiki", 2, "traefik shop blog wiki postgres"),
+    ],
+)
+def test_option_turns_a_service_on_or_off_as_the_file_does(
+    name: str, replicas: int, reached: str
+) -> None:
+    overrides = Overrides({f"services.{name}.replicas": replicas})
+
+    assert list_reached(Path(__file__).with_name("sites.yml"), overrides) == set(reached.split())
 
 
 @pytest.mark.parametrize("check", ["{disable: true}", "{test: [NONE]}"])

@@ -10,9 +10,11 @@ import os
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import partial
+from typing import TYPE_CHECKING
 
 from netsim.core.errors import DerivedScenarioError
 from netsim.network.drivers.validation import NetworkDriverValidator
+from netsim.scenario.cluster_options import ClusterOptions
 from netsim.scenario.file_scope import FileScope
 from netsim.scenario.loader import IncludedStack, parse_scenario
 from netsim.scenario.measurement_fit import has_measured_limits, select_facts
@@ -27,6 +29,10 @@ from netsim.scenario.validation.file_kind import (
     reject_non_scenario_file,
 )
 from netsim.scenario.yaml_tree import YamlNode, parse_yaml
+
+if TYPE_CHECKING:
+    from netsim.importers.stack.importer import ImportedStack
+    from netsim.importers.stack.loader import Stack
 
 #: The path of a scenario or stack file, or the paths of several stack files to merge.
 InputFiles = str | os.PathLike[str] | Sequence[str | os.PathLike[str]]
@@ -107,12 +113,55 @@ def load_as_written(
 
 
 def _load_stack_files(arguments: list[str], files: list[str], overrides: Overrides) -> Scenario:
-    """Import stack files, and load their scenario. `files` are the `arguments` without names."""
+    """Import stack files, and load their scenario. `files` are the `arguments` without names.
+
+    If an option turns a service on or off, the calls are those of files that say the same.
+    """
     # Imported here because plain scenarios should not pay for importing them.
-    from netsim.analysis.inputs.guessed_calls import remove_invalid_calls
-    from netsim.importers.stack.importer import import_stack
+    from netsim.importers.stack.changed_stack import turn_services_on_and_off
+    from netsim.importers.stack.entry_points import describe_request_path
+    from netsim.importers.stack.importer import import_parsed_stack, import_stack
 
     imported = import_stack(*arguments, nodes=overrides.nodes)
+    try:
+        scenario = _load_imported_stack(imported, files, overrides)
+    except ScenarioError:  # An option may name a call that only another one brings about.
+        switched = _switch_by_replica_options(imported, files, overrides)
+        if switched is None:
+            raise
+    else:
+        switched = turn_services_on_and_off(imported.stack, imported.names, scenario)
+        if switched is None:
+            return scenario
+    imported = import_parsed_stack(switched, ClusterOptions.parse(overrides.nodes))
+    scenario = _load_imported_stack(imported, files, overrides)
+    # The scenario's own note on the path describes the files as they are written.
+    path = describe_request_path(switched, imported.service_calls)
+    scenario._findings = tuple(path if x.code == path.code else x for x in scenario._findings)
+    return scenario
+
+
+def _switch_by_replica_options(
+    imported: ImportedStack, files: list[str], overrides: Overrides
+) -> Stack | None:
+    """Return the stack in which the options for replicas alone turn services on or off, if any."""
+    from netsim.importers.stack.changed_stack import turn_services_on_and_off
+
+    replicas = {path: value for path, value in overrides.set.items() if path.endswith(".replicas")}
+    if not replicas:
+        return None
+    try:
+        scenario = _load_imported_stack(imported, files, Overrides(replicas))
+    except ScenarioError:
+        return None
+    return turn_services_on_and_off(imported.stack, imported.names, scenario)
+
+
+def _load_imported_stack(
+    imported: ImportedStack, files: list[str], overrides: Overrides
+) -> Scenario:
+    from netsim.analysis.inputs.guessed_calls import remove_invalid_calls
+
     name = f"scenario generated from {files[0]}"
 
     def load_import() -> Scenario:

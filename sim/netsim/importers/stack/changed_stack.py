@@ -130,6 +130,26 @@ class StackChecker:
                     yield _Change(service, path, value, location)
 
 
+def turn_services_on_and_off(
+    stack: Stack, names: Mapping[str, str], scenario: Scenario
+) -> Stack | None:
+    """Return a copy of a stack with the scenario's replicas, where only one of the two has none.
+
+    That decides which calls and entry points an import finds. The result is None if no service
+    differs in this way. `names` has the name in the scenario of each service.
+    """
+    unschedulable = list_unschedulable_services(stack)
+    changes = []
+    for service, name in names.items():
+        spec = scenario.services.get(name)
+        if spec is None or spec.is_global or service in unschedulable:
+            continue
+        if bool(spec.replicas) != stack.services[service].has_tasks:
+            location = scenario.get_location(("services", name, "replicas"))
+            changes.append(_Change(service, _REPLICAS, spec.replicas, location))
+    return _apply_changes(stack, changes) if changes else None
+
+
 def read_written_settings(
     services: Mapping[str, YamlEntry],
 ) -> dict[str, dict[_Path, Any]]:
