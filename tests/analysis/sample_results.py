@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from functools import partial
+from operator import mul
 
 import numpy as np
 
@@ -31,7 +33,16 @@ PLAN_THRESHOLD = "users.latency.p99 < 50ms"
 def scale_samples(result: ResultData, factors: Mapping[str, float | Sequence[float]]) -> ResultData:
     """Multiply the samples at the given paths by one factor, or by one factor for each run."""
     scaled = {path: np.multiply(result.samples[path], by).tolist() for path, by in factors.items()}
-    return result.model_copy(update={"samples": result.samples | scaled})
+    workloads = dict(result.workload_metrics)
+    for path in scaled:
+        owner, _, statistic = path.removeprefix("workloads.").partition(".latency_s.")
+        if statistic and owner in workloads:  # A percentile is not derived from the samples.
+            factor = float(np.mean(factors[path]))
+            latency_s = dict(workloads[owner].latency_s)
+            latency_s[statistic] = latency_s[statistic].map_increasing(partial(mul, factor))
+            workloads[owner] = workloads[owner].model_copy(update={"latency_s": latency_s})
+    update = {"samples": result.samples | scaled, "workload_metrics": workloads}
+    return result.model_copy(update=update)
 
 
 def make_sweep(*, with_thresholds: bool = True, with_prices: bool = True) -> Sweep:

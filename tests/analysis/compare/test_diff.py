@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from copy import deepcopy
+from dataclasses import astuple
 
 import pytest
 
@@ -431,3 +432,38 @@ def test_change_is_negligible_only_if_both_ends_of_its_interval_are(baseline: Re
         comparison = compare_results(baseline, scale_samples(baseline, {P99: factors}))
 
         assert index_changes(comparison)["users.latency.p99"].verdict == "unclear"
+
+
+def test_values_are_those_of_a_run_and_the_test_is_that_of_the_pairs(baseline: ResultData) -> None:
+    slower = scale_samples(baseline, {P99: 1.5})
+    pooled = scale_samples(baseline, {P99: 1.6}).model_copy(update={"samples": slower.samples})
+
+    tested, shown = (
+        index_changes(compare_results(baseline, x))["users.latency.p99"] for x in (slower, pooled)
+    )
+
+    values = [x.workload_metrics["users"].latency_s["p99"].value for x in (baseline, pooled)]
+    assert [shown.a, shown.b] == values
+    assert shown.difference.value == pytest.approx(shown.b - shown.a)
+    assert astuple(shown.relative)[:3] == pytest.approx((0.6, 0.5, 0.6))
+    assert (shown.verdict, shown.p_adjusted) == ("worse", tested.p_adjusted)
+
+
+def test_value_includes_the_runs_without_a_partner(baseline: ResultData) -> None:
+    path = "workloads.users.throughput_per_s"
+    few, many = (
+        baseline.model_copy(update={"samples": {path: x}}) for x in ([9, 11], [11, 9, 13, 15])
+    )
+
+    (change,) = compare_results(few, many).differences
+
+    assert (change.a, change.b, change.verdict) == (10, 12, "unclear")
+
+
+def test_regression_keeps_its_direction_if_the_pooled_values_lack_it(baseline: ResultData) -> None:
+    samples = scale_samples(baseline, {P99: 1.5}).samples
+    pooled = scale_samples(baseline, {P99: 0.99}).model_copy(update={"samples": samples})
+
+    (change,) = compare_results(baseline, pooled).regressions
+
+    assert change.relative.value == pytest.approx(0.5)

@@ -206,6 +206,24 @@ def test_precise_max_load_must_change_by_five_percent(
     assert (change.metric, change.verdict, change.is_undecided) == ("capacity.rps", verdict, False)
 
 
+@pytest.mark.parametrize(
+    ("before", "after", "ends"),
+    [
+        ((1000, 800, 1250), (500, 250, 600), (-0.8, -0.25)),
+        ((1000, 800, 1250), (None, 2500, None), (1, None)),
+        ((None, 1000, None), (500, 250, 600), (None, -0.4)),
+        ((1000, 800, 1250), (1000, 800, 1250), (None, None)),
+    ],
+)
+def test_change_of_the_max_load_has_the_range_that_both_intervals_allow(
+    before: tuple[float, ...], after: tuple[float, ...], ends: tuple[float | None, ...]
+) -> None:
+    comparison = compare_results(with_capacity(*before), with_capacity(*after))
+
+    (change,) = (each for each in comparison.differences if each.section == "max_load")
+    assert (change.relative.low, change.relative.high) == pytest.approx(ends)
+
+
 @pytest.mark.parametrize(("rps", "verdict"), [(980, "same"), (900, "worse"), (1100, "better")])
 def test_calculated_capacity_needs_no_significance(rps: float, verdict: str) -> None:
     comparison = compare_results(with_summary(), with_summary(), capacities=(1000, rps))

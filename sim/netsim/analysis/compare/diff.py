@@ -2,6 +2,8 @@
 
 Failed jobs and asynchronous calls count as failed requests, and a rise in the error rate of any
 call is a regression. CPU usage must also rise by one percentage point.
+
+The tests use the value of each run. The values before and after are those that `netsim run` shows.
 """
 
 from __future__ import annotations
@@ -56,7 +58,9 @@ from netsim.core.stats.compare import (
     compare_means,
     compute_p_value,
 )
+from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.results.docker_releases import list_failures_during_upgrade, list_release_differences
+from netsim.results.figures.workloads import get_percentile
 from netsim.results.result import ResultData
 from netsim.results.thresholds.verdict import LIMIT_MULTIPLE_FOR_CERTAIN_FAILURE
 from netsim.scenario.assumptions import Unknown
@@ -84,6 +88,7 @@ class _MetricSamplePair(NamedTuple):
 
     A metric that doubles or halves counts as changed even without statistical significance, if the
     absolute change also exceeds `clear_difference`. None turns this rule off.
+    `percentiles` has its value in each result if it is one, because that is no mean of the runs.
     """
 
     metric: str
@@ -95,6 +100,13 @@ class _MetricSamplePair(NamedTuple):
     clear_difference: float | None = None
     quantity: str = ""
     section: ChangeSection = "workloads"
+    percentiles: tuple[Estimate, Estimate] | None = None
+
+    def get_values(self) -> tuple[float | None, float | None]:
+        """Return the value in each result. It includes the runs that have no partner."""
+        means = estimate_mean(self.samples_a), estimate_mean(self.samples_b)
+        before, after = self.percentiles or means
+        return before.value, after.value
 
 
 def compare_results(
@@ -236,6 +248,7 @@ def _pair_workload_metrics_across_results(
                     # If the load differs, the completion rate is judged in its place.
                     can_be_regression=not (has_other_load and metric.follows_load),
                     clear_difference=metric.clear_difference,
+                    percentiles=_pair_percentiles(a, b, (old_name, workload), metric.name),
                 )
         if has_other_load and workload in b.workload_metrics:
             rates = _list_completion_rates(a, old_name), _list_completion_rates(b, workload)
@@ -246,6 +259,14 @@ def _pair_workload_metrics_across_results(
                 higher_is_worse=False,
                 quantity="completion_rate",
             )
+
+
+def _pair_percentiles(
+    a: ResultData, b: ResultData, workloads: tuple[str, str], metric: str
+) -> tuple[Estimate, Estimate] | None:
+    before = get_percentile(a, workloads[0], metric)
+    after = get_percentile(b, workloads[1], metric)
+    return (before, after) if before and after else None
 
 
 def _pair_call_errors(
@@ -381,7 +402,8 @@ def _run_significance_tests(
             can_be_regression=pair.can_be_regression,
         )
         metric = metric.model_copy(update={"verdict": _classify_metric_change(metric, pair)})
-        yield metric.model_copy(update={"is_undecided": _is_undecided(metric, pair)})
+        metric = metric.model_copy(update={"is_undecided": _is_undecided(metric, pair)})
+        yield metric.with_values(*pair.get_values())
 
 
 def _is_undecided(metric: MetricChange, pair: _MetricSamplePair) -> bool:

@@ -47,6 +47,7 @@ from netsim.core.stats.intervals import Estimate, estimate_mean
 from netsim.network.build import build_model
 from netsim.network.model.entities import Model
 from netsim.results.cost import estimate_price
+from netsim.results.figures.workloads import get_percentile
 from netsim.results.metrics.cost_range import estimate_cost_factors, measure_stage_cpu_s
 from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.result import ResultData
@@ -109,6 +110,12 @@ class _Variant:
         path = next((x.path for x in list_metrics("workload") if x.name == name), name)
         return self.result.samples.get(f"workloads.{workload}.{path}", ())
 
+    def get_latency_s(self, metric: str) -> Estimate:
+        """Return a latency, such as `users.latency.p99`, as `netsim run` shows it."""
+        workload, _, name = metric.partition(".")
+        percentile = get_percentile(self.result, workload, name)
+        return percentile or estimate_mean(self.get_samples(metric))
+
     def measure_stages_s(self, workload: str) -> list[dict[str, float]]:
         """Return the CPU time of a request in each network stage, for each run that has any."""
         records = (run.workloads.get(workload) for run in self.metrics.records)
@@ -161,7 +168,7 @@ def compare_options(
         runs=today.result.manifest.runs,
         workload=workload,
         network_cpu_s=estimate_mean(_sum_stages_s(today.measure_stages_s(workload))),
-        latencies_s={name: estimate_mean(today.get_samples(name)) for name in latencies},
+        latencies_s={name: today.get_latency_s(name) for name in latencies},
         max_load_rps=today.capacity.rps if today.capacity else None,
         goodput_bps=workloads[workload].goodput_bps if _is_unpaced(today, workload) else None,
         unknowns=today.result.summary.unknowns,

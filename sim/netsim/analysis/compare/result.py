@@ -21,6 +21,8 @@ from netsim.scenario.findings import Finding
 SIGNIFICANCE_LEVEL = 0.01
 #: Relative changes of at least this size are pointed out even if they are not significant.
 MIN_RELATIVE_CHANGE_TO_HIGHLIGHT = 0.1
+#: A saved result has 12 significant digits.
+_ROUNDING_ERROR = 1e-10
 
 #: In the order of importance.
 ChangeVerdict = Literal["worse", "better", "changed", "unclear", "same"]
@@ -46,10 +48,11 @@ class MetricChange(AnalysisModel):
         unit: A unit of `netsim.core.formatting.format_quantity`.
         target: For the crash of a node or a zone, its row in the second failure matrix.
         leader: If that is `leader`, the node that leads.
-        a: The mean in the first result. None if it is unknown, or depends on assumed inputs.
-        b: The mean in the second result.
+        a: The value in the first result. None if it is unknown, or depends on assumed inputs.
+        b: The value in the second result.
         difference: `b - a` with its 95% confidence interval.
-        relative: The difference as a fraction of `a`. It is unknown if `a` is 0.
+        relative: The difference as a fraction of `a`. It is unknown if `a` is 0. For the max
+            load, its ends are those that the two intervals allow.
         p_adjusted: The two-sided p-value after Holm's correction. None with a single run.
         verdict: "worse" or "better" ("changed" unless `can_be_regression`) if the change is
             significant and larger than 1%, or too large to be noise;
@@ -90,6 +93,21 @@ class MetricChange(AnalysisModel):
         fields |= {"metric": metric, "quantity": metric} | ({"verdict": "same"} if a == b else {})
         return cls(a=a, b=b, difference=difference, relative=relative, **fields)
 
+    def with_values(self, a: float | None, b: float | None) -> MetricChange:
+        """Return a copy with other values than the tested means, such as pooled percentiles.
+
+        The change is that between these values. Its interval remains the test's, and includes it.
+        A significant change stays as tested if they point the other way.
+        """
+        shown = self.model_copy(update={"a": a, "b": b})
+        if a is None or b is None:
+            return shown
+        difference = _move_value(self.difference, b - a)
+        relative = _move_value(self.relative, b / a - 1) if a else self.relative
+        moved = shown.model_copy(update={"difference": difference, "relative": relative})
+        is_significant = self.verdict not in ("unclear", "same")
+        return shown if is_significant and moved.is_adverse != self.is_adverse else moved
+
     def withhold(self) -> MetricChange:
         """Return a copy with only the relative change, if a figure depends on assumed inputs."""
         return self.model_copy(update={"a": None, "b": None, "difference": Estimate()})
@@ -119,6 +137,14 @@ class MetricChange(AnalysisModel):
         is_unclear = self.can_be_regression and self.verdict == "unclear"
         is_notable = self.effect_size >= MIN_RELATIVE_CHANGE_TO_HIGHLIGHT
         return is_unclear and self.is_adverse and is_notable
+
+
+def _move_value(estimate: Estimate, value: float) -> Estimate:
+    if estimate.value is not None and math.isclose(estimate.value, value, abs_tol=_ROUNDING_ERROR):
+        return estimate
+    if estimate.low is None or estimate.high is None:
+        return Estimate(value, reason=estimate.reason)
+    return Estimate(value, min(estimate.low, value), max(estimate.high, value))
 
 
 def _classify_stored_change(change: dict[str, Any]) -> dict[str, Any]:

@@ -1,7 +1,7 @@
 """Compares the max loads of two results, and finds the problems that only one of them has.
 
 A max load comes from a search and has no runs to pair, so it is judged by its confidence interval
-and by a minimum effect.
+and by a minimum effect. The range of its change has all that the two intervals allow.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from collections.abc import Iterator
 
 from netsim.analysis.compare.matching import Renames
 from netsim.analysis.compare.result import ChangeVerdict, MetricChange
+from netsim.analysis.paired import estimate_max_load_ratio
 from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate
 from netsim.results.result import ResultData
@@ -40,7 +41,7 @@ def list_max_load_changes(a: Summary, b: Summary) -> Iterator[MetricChange]:
     old = before.value or 0.0
     new = after.value or 0.0
     is_large = after.high != math.inf and old > LARGE_CAPACITY_CHANGE_FACTOR * new
-    yield MetricChange.between(
+    change = MetricChange.between(
         old,
         new,
         metric=MAX_LOAD_METRIC_NAME,
@@ -50,6 +51,16 @@ def list_max_load_changes(a: Summary, b: Summary) -> Iterator[MetricChange]:
         section="max_load",
         higher_is_worse=False,
     )
+    yield _add_range(change, a.capacity.rps, b.capacity.rps)
+
+
+def _add_range(change: MetricChange, before: Estimate, after: Estimate) -> MetricChange:
+    """Add the ends of the relative change. One that a search has left open is None."""
+    if before == after or change.relative.value is None:
+        return change
+    ends = estimate_max_load_ratio(before, after, None).map_increasing(lambda ratio: ratio - 1)
+    relative = Estimate(change.relative.value, ends.low, ends.high)
+    return change.model_copy(update={"relative": relative})
 
 
 def _get_capacity_bounds(rps: Estimate) -> Estimate:

@@ -213,18 +213,13 @@ def build_table(
     """Build a table of some metrics of two compared results, with the change in each."""
     rows: list[tuple[str, ...]] = []
     for change in changes:
-        relative = change.relative
         note = _NOTE_BY_VERDICT.get(change.verdict, "")
         if change.is_possible_regression:
             note = f"too few runs ({change.runs})" if change.runs else "the intervals overlap"
         if change.runs is None and change.section != "max_load":
             note = ", ".join(filter(None, [note, "calculated"]))
-        if has_intervals and relative.low is not None and relative.low != relative.high:
-            interval = (
-                f"95% CI {format_signed_percent(relative.low)} to "
-                f"{format_signed_percent(relative.high)}"
-            )
-            note = f"{note}, {interval}" if note else interval
+        if has_intervals and change.relative.low != change.relative.high:
+            note = ", ".join(filter(None, [note, _format_interval(change)]))
         rows.append(
             (
                 _get_pass_fail_label_for_change(change),
@@ -236,6 +231,16 @@ def build_table(
             )
         )
     return FormattedTable(("", "Metric", "Before", "After", "Change", ""), rows)
+
+
+def _format_interval(change: MetricChange) -> str:
+    low = format_signed_percent(change.relative.low)
+    high = format_signed_percent(change.relative.high)
+    if change.relative.low is None:
+        return f"{high} at best"
+    if change.relative.high is None:
+        return f"{low} at worst"
+    return f"{'range' if change.section == 'max_load' else '95% CI'} {low} to {high}"
 
 
 def list_changes(comparison: ComparisonData, *, verbose: bool = False) -> list[MetricChange]:

@@ -6,6 +6,8 @@ from collections import defaultdict
 from typing import NamedTuple
 
 from netsim.core.grouping import sum_by_key
+from netsim.core.metrics import LATENCY_QUANTILES
+from netsim.core.stats.intervals import Estimate
 from netsim.results.result import ResultData
 from netsim.results.schema.workloads import WorkloadMetrics
 
@@ -37,6 +39,14 @@ def measure_request_rates(result: ResultData, workload: WorkloadMetrics) -> Requ
     unfinished = workload.sent - workload.completed - workload.failed
     counts = (workload.sent, workload.completed, workload.failed, unfinished)
     return RequestRates(*(count / measured_s for count in counts))
+
+
+def get_percentile(result: ResultData, workload: str, metric: str) -> Estimate | None:
+    """Return a metric such as `latency.p99`, which pools all runs. None if it is no percentile."""
+    statistic = metric.removeprefix("latency.")
+    if statistic not in LATENCY_QUANTILES or workload not in result.workload_metrics:
+        return None
+    return result.workload_metrics[workload].latency_s.get(statistic)
 
 
 def has_changes_over_time(result: ResultData) -> bool:
