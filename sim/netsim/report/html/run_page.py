@@ -12,12 +12,14 @@ from netsim.report.html.service_map import lay_out_service_map
 from netsim.report.html.tiles import list_known_tiles
 from netsim.report.presentation import build_run_view
 from netsim.report.text.service_tables import list_service_tables, list_session_tables
-from netsim.results.figures.layers import group_hops_by_node, list_network_times
+from netsim.results.figures.layers import group_hops_by_node, list_network_times, sum_hops_s
 from netsim.results.figures.network_map import NetworkMap
 from netsim.results.figures.tables import (
     build_node_table_rows,
     build_service_cpu_rows,
     build_service_table_rows,
+    count_cpus,
+    sum_reserved_cpus,
 )
 from netsim.results.figures.workloads import has_changes_over_time, sort_workloads_by_importance
 from netsim.results.result import ResultData
@@ -78,9 +80,11 @@ def render_run(result: ResultData) -> str:
         verdict_legend=run_charts.VERDICT_LEGEND,
         check_caption=run_charts.describe_check_chart(result),
         other_failed_checks=other_failed_checks,
-        cpu_count=sum(group.count * group.cores for group in result.setup.nodes),
+        cpu_count=count_cpus(result),
         assumed_proxy=EXTERNAL_PROXY_SERVICE_NAME,
         group_hops_by_node=group_hops_by_node,
+        sum_hops_s=sum_hops_s,
+        sum_reserved_cpus=sum_reserved_cpus,
     )
 
 

@@ -20,6 +20,11 @@ from netsim.core.formatting import (
 from netsim.report.html import charts
 from netsim.report.html.utilization import format_resource_label
 from netsim.report.presentation.phrases import format_seconds, round_to_two_digits
+from netsim.results.figures.event_series import (
+    measure_serving_tasks,
+    sum_serving_tasks,
+    sum_throughput,
+)
 from netsim.results.schema.event_series import EventSeries, Series, WorkloadSeries
 
 MAX_LINES_PER_TRACK = 3
@@ -109,29 +114,22 @@ def list_tracks(series: EventSeries, time: Axis) -> list[Track]:
     ]
 
 
-def _get_peak(series: Series) -> float:
-    return max(series.known, default=0.0)
-
-
 def _rank_workloads(workloads: Mapping[str, WorkloadSeries]) -> list[str]:
     """Return the few workloads that come closest to their limits, or go furthest beyond them."""
 
     def measure(name: str) -> float:
         each = workloads[name]
-        usual_s = min(each.latency_s.known, default=0.0) or math.inf
-        slowness = _get_peak(each.latency_s) / (each.latency_limit_s or usual_s)
-        return max(slowness, _get_peak(each.error_rate) / (each.error_limit or 1e-6))
+        usual_s = each.latency_s.lowest or math.inf
+        slowness = each.latency_s.peak / (each.latency_limit_s or usual_s)
+        return max(slowness, each.error_rate.peak / (each.error_limit or 1e-6))
 
     return sorted(workloads, key=measure, reverse=True)[:MAX_LINES_PER_TRACK]
 
 
 def _plot_throughput(workloads: Mapping[str, WorkloadSeries]) -> _Plot:
-    rates = [each.succeeded_per_s for each in workloads.values()]
-    steps = zip(*(each.values for each in rates), strict=True)
-    totals = tuple(None if step[0] is None else sum(filter(None, step)) for step in steps)
-    total = rates[0].model_copy(update={"values": totals})
+    total = sum_throughput(workloads.values())
     name = "all workloads" if len(workloads) > 1 else next(iter(workloads))
-    label = f"{name}: {format_rps(min(total.known, default=0.0), 2)} at the lowest"
+    label = f"{name}: {format_rps(total.lowest, 2)} at the lowest"
     return _Plot(label, total, color=charts.GREEN)
 
 
@@ -143,7 +141,7 @@ def _plot_errors(workloads: Mapping[str, WorkloadSeries], colors: Mapping[str, s
     plots = []
     for name, color in colors.items():
         each = workloads[name]
-        peak = format_percent(_get_peak(each.error_rate), 2)
+        peak = format_percent(each.error_rate.peak, 2)
         label = _label_peak(name, peak, format_percent(each.error_limit))
         plots.append(_Plot(label, each.error_rate, each.error_limit, color))
     return plots
@@ -156,7 +154,7 @@ def _plot_latencies(
     for name, color in colors.items():
         each = workloads[name]
         limit = format_duration(each.latency_limit_s) if each.latency_limit_s else ""
-        label = _label_peak(name, format_seconds(_get_peak(each.latency_s)), limit)
+        label = _label_peak(name, format_seconds(each.latency_s.peak), limit)
         plots.append(_Plot(label, _hide_outages(each), each.latency_limit_s, color))
     return plots
 
@@ -180,24 +178,21 @@ def _plot_tasks(tasks: Mapping[str, Series]) -> list[_Plot]:
     """Plot the services that lose the largest share of their tasks, and then the most tasks."""
     plots = []
     for name, series in tasks.items():
-        counts = series.known
-        usual = (series.start_s < 0 and counts[0]) or max(counts)
-        shares = series.model_copy(update={"values": tuple(count / usual for count in counts)})
-        label = f"{name}: {min(counts):,.0f} of {usual:,.0f} at the lowest"
-        plots.append((min(counts) / usual, -usual, _Plot(label, shares)))
+        serving = measure_serving_tasks(series)
+        label = f"{name}: {serving.lowest:,.0f} of {serving.usual:,.0f} at the lowest"
+        plots.append((serving.lowest_share, -serving.usual, _Plot(label, serving.shares)))
     plots.sort(key=lambda each: each[:2])
     shown = [plot for _, _, plot in plots[:MAX_LINES_PER_TRACK]]
     if len(plots) <= MAX_LINES_PER_TRACK:
         return shown
-    totals = [sum(step) for step in zip(*(x.known for x in tasks.values()), strict=True)]
-    total = shown[0].series.model_copy(update={"values": tuple(x / max(totals) for x in totals)})
-    label = f"all {len(tasks)} affected services: {min(totals):,.0f} of {max(totals):,.0f}"
-    return [_Plot(label, total, color=charts.GRAY), *shown[:-1]]
+    total = sum_serving_tasks(list(tasks.values()))
+    label = f"all {len(tasks)} affected services: {total.lowest:,.0f} of {total.usual:,.0f}"
+    return [_Plot(label, total.shares, color=charts.GRAY), *shown[:-1]]
 
 
 def _plot_utilization(resources: Mapping[str, Series]) -> list[_Plot]:
     return [
-        _Plot(_label_peak(format_resource_label(name), format_percent(_get_peak(x), 2), ""), x, 1.0)
+        _Plot(_label_peak(format_resource_label(name), format_percent(x.peak, 2), ""), x, 1.0)
         for name, x in resources.items()
     ]
 
@@ -262,7 +257,7 @@ def list_strips(series: EventSeries, time: Axis) -> list[Strip]:
             text += "; over 1% to the end"
         elif not errors.has_calls:  # Only the clients have an error duration.
             text += f"; over 1% for {format_seconds(errors.outage_s)}"
-        text += f"; up to {format_percent(_get_peak(errors.error_rate), 2)}"
+        text += f"; up to {format_percent(errors.error_rate.peak, 2)}"
         strips.append(Strip(name, text, periods))
     return strips
 

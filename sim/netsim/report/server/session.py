@@ -41,7 +41,7 @@ from netsim.report.presentation import build_run_view
 from netsim.report.presentation.phrases import to_sentence
 from netsim.report.presentation.view import RunView
 from netsim.report.text import plan as plan_wording
-from netsim.results.figures.failures import has_lost_data
+from netsim.results.figures.failures import find_recovery_time_s, has_lost_data
 from netsim.results.figures.network_map import NetworkMap
 from netsim.results.result import ResultData
 from netsim.results.versions import get_versions
@@ -257,7 +257,8 @@ def _render_picture(result: ResultData, stage: Stage) -> dict[str, str]:
     named = copy_result_with_node_hostnames(result, names_assumed_nodes=True)
     parts = ("map", "playback") if stage == "preview" else ("map",)
     figures = {"map": NetworkMap(named), "has_lost_data": has_lost_data(result)}
-    return _render(*parts, result=named, stage=stage, **figures)
+    recovered_at_s = find_recovery_time_s(result)
+    return _render(*parts, result=named, stage=stage, recovered_at_s=recovered_at_s, **figures)
 
 
 def _list_changed_texts(original: Scenario, changed: Scenario) -> dict[str, str]:

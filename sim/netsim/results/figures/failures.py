@@ -140,6 +140,16 @@ def sum_phases(phases: Iterable[Phase]) -> dict[PhaseKind, float]:
     return sum_by_key((each.kind, each.end_s - each.start_s) for each in phases)
 
 
+def find_recovery_time_s(result: ResultData) -> float | None:
+    """Return when a result's only run had recovered from its first event, if it did."""
+    if not result.failovers:
+        return None
+    event = result.failovers[0]
+    if event.outcome != "recovered" or event.recovered_s.value is None:
+        return None
+    return event.at_s + event.recovered_s.value
+
+
 def has_lost_data(result: ResultData) -> bool:
     """Return whether the events of a result's only run have left a data store without its data."""
     if "nodes" not in result.summary.unknowns:

@@ -106,6 +106,11 @@ def group_hops_by_node(stages: Iterable[PathStage]) -> list[tuple[str, list[Pack
     return [(node, list(_iter_segments(on_node))) for node, on_node in by_node]
 
 
+def sum_hops_s(hops: Iterable[PacketPathSegment]) -> float:
+    """Return the time that a packet spends in some segments, such as those on one node."""
+    return sum(each.duration_s for each in hops)
+
+
 def _iter_segments(stages: Iterable[PathStage]) -> Iterator[PacketPathSegment]:
     for layer, group in groupby(stages, lambda stage: find_layer(stage.stage)):
         own = list(group)

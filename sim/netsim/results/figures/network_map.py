@@ -71,6 +71,15 @@ class Cable(NamedTuple):
         """The drops of all links."""
         return sum(link.drops for link in self.links)
 
+    def measure_direction(self, direction: str) -> tuple[float, float]:
+        """Return the packets per second of all links in one direction, and their longest wait."""
+        links = [link for link in self.links if link.direction == direction]
+        return sum(x.packets_per_s or 0 for x in links), max(x.wait_s for x in links)
+
+    def measure_link(self, number: int) -> float:
+        """Return the utilization of one of its parallel links, in the busier direction."""
+        return max(link.utilization for link in self.links if link.number == number)
+
 
 @dataclass
 class MapNode:
@@ -102,6 +111,28 @@ class MapNode:
         cpus = sum_by_key((each.service, each.cpus) for each in self.tasks if each.cpus)
         return sorted(cpus.items(), key=lambda item: -item[1])
 
+    def count_tasks(self, service: str) -> int:
+        """Return the number of tasks that a service has on it."""
+        return sum(each.service == service for each in self.tasks)
+
+    def sum_cpus_of_other_tasks(self, listed: int) -> float:
+        """Return the CPUs that its tasks use, without the `listed` busiest."""
+        return sum(each.cpus for each in self.tasks[listed:])
+
+    def sum_cpus_of_other_services(self, listed: int) -> float:
+        """Return the CPUs that its services use, without the `listed` busiest."""
+        return sum(cpus for _, cpus in self.cpus_by_service[listed:])
+
+    @property
+    def rps(self) -> float:
+        """The requests per second that all its tasks serve."""
+        return sum(each.rps for each in self.tasks)
+
+    @property
+    def conntrack_usage(self) -> float:
+        """The used share of its fullest conntrack table."""
+        return self.nat.conntrack_entries / self.nat.conntrack_max if self.nat else 0.0
+
     @property
     def cpus_outside_tasks(self) -> float:
         """The CPUs that the kernel and dockerd use. On a shared hypervisor, other nodes count."""
@@ -113,12 +144,17 @@ class MapNode:
         return sum(x.encrypt_cpus for x in self.tunnels), sum(x.decrypt_cpus for x in self.tunnels)
 
     @property
+    def total_cipher_cpus(self) -> float:
+        """The CPUs that its tunnels use for both."""
+        return sum(self.cipher_cpus)
+
+    @property
     def is_busy_with_ciphers(self) -> bool:
         """Whether encryption explains much of its fullest resource. A queue only decrypts."""
-        encrypt_cpus, decrypt_cpus = self.cipher_cpus
+        _, decrypt_cpus = self.cipher_cpus
         if self.fullest.kind == "rx_queue":
             return decrypt_cpus > _MIN_CIPHER_SHARE * self.host.rx_queue
-        return encrypt_cpus + decrypt_cpus > _MIN_CIPHER_SHARE * self.host.cpu * self.hardware.cores
+        return self.total_cipher_cpus > _MIN_CIPHER_SHARE * self.host.cpu * self.hardware.cores
 
     @property
     def drops(self) -> int:
@@ -185,20 +221,20 @@ class NetworkMap:
         ipvs = {x.node: x for x in network.ipvs}
         for number, host in enumerate(network.hosts):
             name = host.node
-            gauges = [Gauge("cpu", host.cpu), Gauge("rx_queue", host.rx_queue)]
-            if table := nat.get(name):
-                gauges.append(Gauge("conntrack", table.conntrack_entries / table.conntrack_max))
-            yield MapNode(
+            node = MapNode(
                 f"n{number}",
                 host,
                 groups[host.group],
                 self.cables["node", name],
                 sorted(tunnels.get(name, []), key=lambda each: -each.tx_bps - each.rx_bps),
-                table,
+                nat.get(name),
                 ipvs.get(name),
                 sorted(tasks.get(name, []), key=lambda each: (-each.cpus, -each.rps)),
-                gauges,
+                [Gauge("cpu", host.cpu), Gauge("rx_queue", host.rx_queue)],
             )
+            if node.nat:
+                node.gauges.append(Gauge("conntrack", node.conntrack_usage))
+            yield node
 
     def _find_nodes(self, where: str) -> list[MapNode]:
         """Return a node or the nodes of a service. For `SOURCE -> TARGET`, those of the source."""
@@ -242,6 +278,18 @@ class NetworkMap:
     def inbound_bps(self) -> float:
         """The traffic from outside the swarm."""
         return sum(x.rate_bps for x in self.result.network.zone_traffic if x.source is None)
+
+    @property
+    def task_count(self) -> int:
+        """The tasks on all nodes."""
+        return sum(each.tasks for each in self.result.node_metrics.values())
+
+    def measure_calls_to(self, callee: str) -> tuple[float, float] | None:
+        """Return the rate of all calls to a service and their highest error rate, if it has any."""
+        calls = [each for each in self.result.calls if each.callee == callee]
+        if not calls:
+            return None
+        return sum(each.rps for each in calls), max(each.error_rate for each in calls)
 
     def measure_gateway_ports(self) -> tuple[float, bool]:
         """Return the usage of the NAT gateway's ports, and whether the runs have used them up."""

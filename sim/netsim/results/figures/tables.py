@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from netsim.network.model.names import parse_resource_name, parse_task_name
@@ -61,6 +62,21 @@ class NodeUtilizationRow(NamedTuple):
     metrics: NodeMetrics
     tasks: Counter[str]
 
+    @property
+    def tx_bps(self) -> float:
+        """The traffic that it sends."""
+        return (self.metrics.nic_tx.value or 0.0) * self.group.nic_bps
+
+    @property
+    def rx_bps(self) -> float:
+        """The traffic that it receives."""
+        return (self.metrics.nic_rx.value or 0.0) * self.group.nic_bps
+
+    @property
+    def unlisted_tasks(self) -> int:
+        """The tasks that `tasks` lacks, because the result does not list their resources."""
+        return max(0, self.metrics.tasks - self.tasks.total())
+
 
 def build_service_table_rows(result: ResultData) -> dict[str, ServiceRow]:
     """Build the rows of the report's service table, by name: bottlenecks, then the busiest."""
@@ -111,6 +127,17 @@ def build_service_cpu_rows(result: ResultData) -> list[ServiceCpuRow]:
         if x.cpu.value or x.cpu_reserved
     )
     return sorted(rows, key=lambda row: (row.unused, row.used), reverse=True)
+
+
+def sum_reserved_cpus(rows: Sequence[ServiceCpuRow]) -> tuple[float, float]:
+    """Return the CPUs that the services with a reservation use, and those that they reserve."""
+    reserving = [row for row in rows if row.reserved]
+    return sum(row.used for row in reserving), sum(row.reserved for row in reserving)
+
+
+def count_cpus(result: ResultData) -> int:
+    """Return the CPUs of all nodes."""
+    return sum(group.count * group.cores for group in result.setup.nodes)
 
 
 def _find_tightest_task_limits(result: ResultData) -> dict[str, tuple[str, float]]:

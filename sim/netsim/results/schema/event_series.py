@@ -26,6 +26,16 @@ class Series(ResultModel):
         """The values that are not null."""
         return [value for value in self.values if value is not None]
 
+    @property
+    def peak(self) -> float:
+        """The highest value, or 0 if there is none."""
+        return max(self.known, default=0.0)
+
+    @property
+    def lowest(self) -> float:
+        """The lowest value, or 0 if there is none."""
+        return min(self.known, default=0.0)
+
 
 class WorkloadSeries(ResultModel):
     """The requests of one workload in all runs, by the time that they were sent."""
