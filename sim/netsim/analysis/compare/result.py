@@ -51,8 +51,7 @@ class MetricChange(AnalysisModel):
         a: The value in the first result. None if it is unknown, or depends on assumed inputs.
         b: The value in the second result.
         difference: `b - a` with its 95% confidence interval.
-        relative: The difference as a fraction of `a`. It is unknown if `a` is 0. For the max
-            load, its ends are those that the two intervals allow.
+        relative: `difference / a`, unless `a` is 0. The max load's has a range.
         p_adjusted: The two-sided p-value after Holm's correction. None with a single run.
         verdict: "worse" or "better" ("changed" unless `can_be_regression`) if the change is
             significant and larger than 1%, or too large to be noise;
