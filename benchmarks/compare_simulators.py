@@ -12,6 +12,7 @@ from __future__ import annotations
 import argparse
 import glob
 import json
+import re
 import shutil
 import subprocess
 import sys
@@ -186,11 +187,28 @@ def format_timings(timings: TimingTable) -> str:
     return format_table(["Workload (unit)", "Simulator", "Per CPU second", "Relative time"], rows)
 
 
+def find_lead_over_fastest_peer(timings: TimingTable) -> float:
+    """Return how many times as fast netsim is as the peer that comes closest, on any workload."""
+    return min(
+        by_label["netsim"]["per_s"] / by_label[peer]["per_s"]
+        for title, by_label in timings.items()
+        for peer in PEER_CASES.get(title, ())
+    )
+
+
+def _write_results(timings: TimingTable) -> None:
+    write_table("benchmarks.compare_simulators", format_timings(timings))
+    readme = REPOSITORY_ROOT / "README.md"
+    lead = f"{find_lead_over_fastest_peer(timings):.0f}"
+    text = re.sub(r"\d+(?= times as fast)", lead, readme.read_text(encoding="utf-8"))
+    readme.write_text(text, encoding="utf-8")
+
+
 def main() -> None:
     """Run the selected benchmarks and print their tables."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=1)
-    parser.add_argument("--write", action="store_true", help="update docs/accuracy.md")
+    parser.add_argument("--write", action="store_true", help="update the manual and the README")
     parser.add_argument("--only", nargs="+", default=[""], help="prefixes of the benchmarks to run")
     parser.add_argument("--python", action="append", default=[], metavar="MODULE=PATH")
     options = parser.parse_args()
@@ -204,8 +222,10 @@ def main() -> None:
         print("Skipped because they are not installed: " + "; ".join(missing))
     for host_count, difference in differences.items():
         print(f"{host_count} hosts: end times differ from SimGrid's by at most {difference:.1e}")
+    if options.write and (missing or len(timings) < len(NETSIM_CASES)):
+        sys.exit("nothing was written: the figures need all benchmarks and peers in one run")
     if options.write:
-        write_table("benchmarks.compare_simulators", format_timings(timings))
+        _write_results(timings)
 
 
 if __name__ == "__main__":

@@ -2,16 +2,16 @@
 
 Usage: `python -m tools.record_reports [NAME ...]`
 
-The pictures need Chromium or Google Chrome.
+The pictures need Chromium or Google Chrome, and the README's wait an idle machine with two cores.
 """
 
 from __future__ import annotations
 
-import os
 import re
 import shutil
 import sys
 import tempfile
+import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
@@ -151,13 +151,13 @@ def _list_readme_blocks(language: str) -> list[CodeBlock]:
     return [block for block in read_code_blocks(README_PAGE) if block.language == language]
 
 
-def update_readme(output: str, cpu_s: float) -> None:
-    """Replace the README's outputs, and the CPU time of the first."""
+def update_readme(output: str, wait_s: float) -> None:
+    """Replace the README's outputs, and the wait for the first."""
     file = ROOT / "README.md"
     sample, screen, swept, printed = (block.text for block in _list_readme_blocks("text"))
     (script,) = _list_readme_blocks("python")
     text = file.read_text(encoding="utf-8").replace(sample, shorten_output(output))
-    text = re.sub(r"\d+(?= s of CPU time)", f"{round(cpu_s, -1):.0f}", text, count=1)
+    text = re.sub(r"\d+(?= s on two cores)", f"{round(wait_s, -1):.0f}", text, count=1)
     with tempfile.TemporaryDirectory() as scratch:
         text = text.replace(screen, run_readme_stack(Path(scratch)))
         prepare_readme_sweep(Path(scratch))
@@ -167,25 +167,21 @@ def update_readme(output: str, cpu_s: float) -> None:
     file.write_text(text, encoding="utf-8")
 
 
-def _read_children_cpu_s() -> float:
-    usage = os.times()
-    return usage.children_user + usage.children_system
-
-
 def record_reports(names: Sequence[str] = ()) -> None:
     """Write the report and the picture of the named examples, or of all."""
     browser = next(filter(None, map(shutil.which, BROWSER_NAMES)), None)
     if browser is None:
         sys.exit("cannot take screenshots: install Chromium or Google Chrome")
-    precompile_engine(everything=True)  # It must not count toward the README's CPU time.
+    precompile_engine(everything=True)  # It must not count toward the README's wait.
     for name in names or EXAMPLES:
         with tempfile.TemporaryDirectory() as scratch:
-            start_s = _read_children_cpu_s()
+            start_s = time.perf_counter()
             output = run_example(name, Path(scratch))
+            wait_s = time.perf_counter() - start_s
             print(output, flush=True)
             html = Path(scratch, "out", name, REPORT_FILE).read_text(encoding="utf-8")
         if name == README_EXAMPLE:
-            update_readme(output, _read_children_cpu_s() - start_s)
+            update_readme(output, wait_s)
         with open_report(browser, html) as page:
             static_html = make_charts_static(page, html)
         (ROOT / "reports" / f"{name}.html").write_text(static_html, encoding="utf-8")

@@ -74,6 +74,14 @@ def test_stack_file_steps_succeed(tmp_path: Path) -> None:
     assert read_blocks("text")[2] == run_readme_sweep(tmp_path)
 
 
+def test_lead_over_the_peers_is_the_smallest_in_the_manual() -> None:
+    manual = (REPO_ROOT / "docs/accuracy.md").read_text(encoding="utf-8")
+    ratios = re.findall(r"(?m)^\|  \| (?!netsim).* \| ([\d.]+) \|$", manual)
+    (lead,) = re.findall(r"(\d+) times as fast", (REPO_ROOT / "README.md").read_text("utf-8"))
+
+    assert int(lead) == pytest.approx(min(map(float, ratios)), abs=0.55)
+
+
 def list_anchors(page: Path) -> set[str]:
     headings = re.findall(r"^#+ (.*)", page.read_text(encoding="utf-8"), re.MULTILINE)
     return {re.sub(r"[^\w -]", "", each.lower()).replace(" ", "-") for each in headings}
