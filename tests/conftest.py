@@ -39,7 +39,7 @@ _MODULE_TIMEOUT_S = pytest.StashKey[float]()
 def pytest_addoption(parser: pytest.Parser) -> None:
     """Add the options with which `.ci/full` and `.ci/engine` run their jobs."""
     group = parser.getgroup("netsim")
-    group.addoption("--job", choices=suites.JOBS, help="run the `full` tests of this job")
+    group.addoption("--job", action="append", choices=suites.JOBS, help="run its `full` tests")
     group.addoption("--turn", type=int, help="run only this turn's part of each large `full` table")
     group.addoption("--passed", type=Path, help="skip the tests in this file, and add new passes")
     group.addoption("--cpu-times", type=Path, help="write the CPU time of each test to this file")
@@ -85,9 +85,9 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
     """Do not import a module that has no test of the selected suite or job."""
     if not collection_path.match("test_*.py"):
         return None
-    if job := config.getoption("job"):
+    if jobs := config.getoption("job"):
         file = collection_path.relative_to(config.rootpath).as_posix()
-        return None if suites.can_have_tests_of_job(file, job) else True
+        return None if any(suites.can_have_tests_of_job(file, job) for job in jobs) else True
     is_skipped = _is_default_suite(config) and suites.has_only_long_tests(collection_path)
     return True if is_skipped else None
 
@@ -109,10 +109,10 @@ def pytest_make_collect_report(
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Give all workers the same order, and keep only the tests of the selected job and turn."""
-    items.sort(key=lambda item: item.path)
-    if job := config.getoption("job"):
-        items[:] = [item for item in items if suites.find_job(item.nodeid) == job]
+    """Give all workers the same order, and keep only the tests of the selected jobs and turn."""
+    items.sort(key=lambda item: (not item.nodeid.startswith(suites.LONGEST), item.path))
+    if jobs := config.getoption("job"):
+        items[:] = [item for item in items if suites.find_job(item.nodeid) in jobs]
     turn = config.getoption("turn")
     if turn is not None:
         long_ids = [item.nodeid for item in items if item.get_closest_marker("full")]

@@ -56,6 +56,8 @@ JOBS = {job: starts for jobs in JOBS_BY_SUITE.values() for job, starts in jobs.i
 #: A test with more `full` cases than this runs one of `TURNS` parts of them in a rotation.
 MAX_WHOLE_TABLE = 40
 TURNS = 10
+#: These start first, so that no worker waits for one of them at the end.
+LONGEST = "tests/benchmarks/test_totals.py::test_work_and_memory_do_not_grow"
 #: These take minutes each, so a turn runs one. `large` always runs, because it also shows that
 #: the guard against runaway runs lets 1,000 nodes with 10,000 tasks finish.
 ALTERNATING = tuple(
