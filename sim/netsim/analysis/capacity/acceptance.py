@@ -133,6 +133,8 @@ def _find_crossing(tested: dict[float, Evidence], low: float, missed: float) -> 
     met = max((load for load in tested if load < missed), default=low)
     before = _measure_margin(tested[met]) if met in tested else 0.0
     after = _measure_margin(tested[missed])
-    if before > 0 > after:
+    # The margin of a growing backlog is the strength of its evidence, and no distance to a load.
+    is_graded = all(each.kind not in ("capacity", "backlog") for each in tested[missed].missed)
+    if before > 0 > after and is_graded:
         return met + (missed - met) * before / (before - after)
     return math.sqrt(met * missed)
