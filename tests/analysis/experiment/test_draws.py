@@ -162,10 +162,11 @@ def test_pass_of_the_typical_placement_is_not_enough() -> None:
 
 
 @pytest.mark.full
-def test_low_end_of_the_max_load_holds_in_the_worst_sample() -> None:
+def test_max_load_holds_in_the_worst_sample() -> None:
+    """There, one node has both tasks. The typical placement serves twice as much."""
     capacity = netsim.run(loads(PAIR), effort="quick", failure_matrix=False).summary.capacity
 
-    assert capacity.rps.low < 1 / 0.06 < capacity.rps.value < 1 / 0.03
+    assert 0.5 / 0.06 < capacity.rps.low < capacity.rps.value < 1 / 0.06
 
 
 @pytest.mark.slow
