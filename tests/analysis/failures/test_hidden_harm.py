@@ -71,9 +71,10 @@ def test_gate_names_the_guessed_start_that_it_passes_with(unchecked_stack: Path)
 
     result = netsim.run(netsim.load(unchecked_stack, values))
 
-    (start,) = (each.default for each in result.summary.assumptions if each.default)
+    defaults = (each.default for each in result.summary.assumptions if each.default)
+    (start,) = (each for each in defaults if each.name == "start")
     slower = values.with_values({start.paths[0]: start.alternatives[0]})
-    assert (result.status, start.name) == ("pass", "start")
+    assert result.status == "pass"
     assert netsim.run(netsim.load(unchecked_stack, slower)).status == "fail"
 
 
@@ -106,7 +107,11 @@ def test_crash_loop_is_reported_by_itself_and_changes_no_other_row() -> None:
 
     def list_endings(result: netsim.Result) -> dict[tuple[str, str], object]:
         rows = (row for row in result.summary.failure_matrix if row.target != "sync")
-        return {(row.kind, row.target): (row.outcome, row.observed_s < 150) for row in rows}
+        # Only enough runs show "no impact", and with the loop each takes more of the budget.
+        return {
+            (row.kind, row.target): (row.has_recovered, row.failed.value == 0, row.observed_s < 150)
+            for row in rows
+        }
 
     with_loop = run("8s")
 

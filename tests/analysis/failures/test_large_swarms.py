@@ -6,8 +6,7 @@ import pytest
 
 import netsim
 from tests.helpers import REPO_ROOT
-from tests.known_misses import known_miss
-from tools.consistency.large_failover import IS_CLOSE, compare_row, iter_rows_with_long_runs
+from tools.consistency.large_failover import compare_row, iter_rows_with_long_runs
 
 pytestmark = pytest.mark.full
 
@@ -22,11 +21,6 @@ def test_tail_is_judged_only_once_the_new_tasks_serve(name: str) -> None:
     observations = [x for pair in pairs for x in compare_row(*pair)]
     misses = [x for x in observations if not x.value and "range" not in x.figure]
     assert len(observations) >= 3
-    if name == "booking-fast":
-        assert [x.figure for x in misses] in ([], [IS_CLOSE.name])
-        error = max(abs(row.failed_requests.value - long.failed) for row, long in pairs)
-        with known_miss("a light run fails too many in a crash", error=error, at_most=320):
-            assert misses == []
     assert misses == []
 
 

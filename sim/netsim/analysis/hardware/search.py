@@ -430,7 +430,8 @@ class HardwareSearch:
         failed = found.worst
         case = failed.experiment.case
         objectives: list[tuple[FailureCase, Objective[Any]]] = []
-        if case and not can_hardware_help(found):
+        # The ladder has only nodes, so a spine or a faster uplink counts as a setting.
+        if case and (case.description.kind == "spine" or not can_hardware_help(found)):
             gather = partial(self._gather_event, failed.experiment)
             objectives.append((case.description, Objective(gather, Violations, PROBE, ())))
         elif any(check.needs_matrix and check.status != "pass" for check in failed.checks):
