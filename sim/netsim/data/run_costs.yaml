@@ -31,6 +31,7 @@ task_notification_bytes: {value: 17, unit: B, source: "counted: two timestamps a
 connection_bytes: {value: 400, unit: B, source: "fitted: conntrack and IPVS entries or a keep-alive connection, at the peak of table growth", confidence: low}
 backend_change_bytes: {value: 250, unit: B, source: "counted: a new task's IPVS record on one node, its share of the hash table, and two history entries", confidence: medium}
 passed_backend_bytes: {value: 300, unit: B, source: "fitted: the IPVS record of a backend that a steady start passes on one node, at the peak of table growth", confidence: low}
+rotated_backend_bytes: {value: 34, unit: B, source: "measured: a backend in a rotated list of one node, with 1,000 nodes and 10,000 tasks", confidence: low}
 route_bytes: {value: 1800, unit: B, source: "fitted: both directions between two tasks, at the peak of table growth", confidence: low}
 
 # Parameters of the counting itself.

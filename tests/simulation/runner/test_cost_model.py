@@ -229,7 +229,9 @@ def test_memory_estimate_is_within_factor_of_two(tmp_path: Path, texts: tuple[st
 
 @pytest.mark.slow
 def test_rack_failure_adds_memory_for_backend_changes() -> None:
-    healthy, faulty = (estimate_size(write_two_tier_scenario(500, f)) for f in ("", RACK_CRASH))
+    # With a steady start, the fault would also change how the round robins are moved on.
+    texts = (write_two_tier_scenario(500, faults) + "\nstart: cold" for faults in ("", RACK_CRASH))
+    healthy, faulty = map(estimate_size, texts)
     assert faulty["backend_change"] == pytest.approx(500 * 7500 / 5, rel=0.01)
     assert not healthy["backend_change"]
     low, high = (

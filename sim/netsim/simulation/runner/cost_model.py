@@ -28,7 +28,7 @@ from netsim.simulation.runner.workload_size import (
 
 #: The items that take memory in any run, and those that do only if traffic is simulated.
 SETUP_MEMORY_ITEMS = ("resource", "backend_change", "managed_task", "task_notification")
-TRAFFIC_MEMORY_ITEMS = ("passed_backend", "connection", "route")
+TRAFFIC_MEMORY_ITEMS = ("passed_backend", "rotated_backend", "connection", "route")
 #: The files that hold a container's memory limit, for cgroup v2 and v1.
 CGROUP_MEMORY_LIMIT_FILES = (
     "/sys/fs/cgroup/memory.max",

@@ -26,6 +26,7 @@ from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import Target
+from netsim.simulation.dataplane.driver.round_robins import rotates_destinations
 from netsim.simulation.dataplane.randomness.arrival_process import compute_mean_rate
 from netsim.simulation.runner.work import load_unit_costs
 
@@ -82,6 +83,9 @@ def estimate_workload_size(model: Model) -> CountsByWorkUnit:
     # Each node that calls a service has its own backend list, with a record for each new task.
     backend_lists = {name: min(len(model.nodes), count) for name, count in clients.items()}
     counts["backend_change"] = sum(count * started[name] for name, count in backend_lists.items())
+    # On average, a round robin passes half of its destinations.
+    if rotates_destinations(scenario, counts["passed_backend"] / 2):
+        counts["rotated_backend"] = counts.pop("passed_backend")
     exhausted = find_exhausted_connection_table(model)
     if exhausted is not None and exhausted.id == "snat-ports":
         counts["port_search"] = counts["request"]

@@ -2,7 +2,7 @@
 
 import pytest
 
-from netsim.simulation.dataplane.driver import steady_start
+from netsim.simulation.dataplane.driver import round_robins
 from tests.simulation.controlplane.swarms import simulate_runs
 
 SWARM = """
@@ -21,7 +21,7 @@ def test_each_task_gets_the_same_requests(monkeypatch):
         return {name: task.requests for name, task in record.endpoints["web"].tasks.items()}
 
     advanced = count_requests()
-    monkeypatch.setattr(steady_start, "MAX_SKIPPED_DESTINATIONS", 0)
+    monkeypatch.setattr(round_robins, "MAX_SKIPPED_DESTINATIONS", 0)
 
     assert count_requests() == advanced
     assert 0 < sum(map(bool, advanced.values())) < 120
