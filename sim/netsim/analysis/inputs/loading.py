@@ -118,21 +118,13 @@ def _load_stack_files(arguments: list[str], files: list[str], overrides: Overrid
     If an option turns a service on or off, the calls are those of files that say the same.
     """
     # Imported here because plain scenarios should not pay for importing them.
-    from netsim.importers.stack.changed_stack import turn_services_on_and_off
     from netsim.importers.stack.entry_points import describe_request_path
     from netsim.importers.stack.importer import import_parsed_stack, import_stack
 
     imported = import_stack(*arguments, nodes=overrides.nodes)
-    try:
-        scenario = _load_imported_stack(imported, files, overrides)
-    except ScenarioError:  # An option may name a call that only another one brings about.
-        switched = _switch_by_replica_options(imported, files, overrides)
-        if switched is None:
-            raise
-    else:
-        switched = turn_services_on_and_off(imported.stack, imported.names, scenario)
-        if switched is None:
-            return scenario
+    switched = _switch_by_replica_options(imported, files, overrides)
+    if switched is None:
+        return _load_imported_stack(imported, files, overrides)
     imported = import_parsed_stack(switched, ClusterOptions.parse(overrides.nodes))
     scenario = _load_imported_stack(imported, files, overrides)
     # The scenario's own note on the path describes the files as they are written.
@@ -151,10 +143,11 @@ def _switch_by_replica_options(
     if not replicas:
         return None
     try:
+        written = _load_imported_stack(imported, files, Overrides())
         scenario = _load_imported_stack(imported, files, Overrides(replicas))
     except ScenarioError:
         return None
-    return turn_services_on_and_off(imported.stack, imported.names, scenario)
+    return turn_services_on_and_off(imported.stack, imported.names, written, scenario)
 
 
 def _load_imported_stack(

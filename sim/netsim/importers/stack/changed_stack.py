@@ -131,18 +131,18 @@ class StackChecker:
 
 
 def turn_services_on_and_off(
-    stack: Stack, names: Mapping[str, str], scenario: Scenario
+    stack: Stack, names: Mapping[str, str], written: Scenario, scenario: Scenario
 ) -> Stack | None:
-    """Return a copy of a stack with the scenario's replicas, where only one of the two has none.
+    """Return a copy of a stack with the replicas that options have set to or from zero.
 
     That decides which calls and entry points an import finds. The result is None if no service
-    differs in this way. `names` has the name in the scenario of each service.
+    differs in this way. `written` is the scenario without the options, in which a service that
+    cannot run has no replicas. `names` has the name in both of each service.
     """
-    unschedulable = list_unschedulable_services(stack)
     changes = []
     for service, name in names.items():
         spec = scenario.services.get(name)
-        if spec is None or spec.is_global or service in unschedulable:
+        if spec is None or spec.is_global or spec.replicas == written.services[name].replicas:
             continue
         if bool(spec.replicas) != stack.services[service].has_tasks:
             location = scenario.get_location(("services", name, "replicas"))
