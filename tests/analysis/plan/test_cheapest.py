@@ -265,3 +265,11 @@ def test_cheapest_machines_have_room_for_the_memory_limits(tmp_path: Path) -> No
     assert tiny.reason is not None
     assert tiny.reason.code == "analysis.too_little_memory"
     assert plan.machine == "small"
+
+
+def test_offer_without_a_provider_stays_in_the_network_of_the_other_nodes() -> None:
+    scenario = loads(ONE_NODE % ("hetzner/cx23", 1))
+
+    group = make_machine("own", cores=8, price="1/h").apply_to(scenario, "node").nodes["node"]
+
+    assert (group.cores, group.nic.mtu) == (8, 1450)

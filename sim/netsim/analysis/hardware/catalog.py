@@ -46,6 +46,7 @@ class MachineType(NamedTuple):
         """Return a copy of the scenario in which a node group runs on this machine type.
 
         It moves to the type's provider, but keeps its own values for that network, such as the MTU.
+        A type without a provider stays in today's network.
         """
         if self.change:
             return self.change.apply_to(scenario)
@@ -56,8 +57,9 @@ class MachineType(NamedTuple):
             del nic_values["mtu"]
         values = {key: getattr(self.spec, key) for key in MACHINE_KEYS}
         usual = NodeGroup.model_validate({"machine": old.machine})
+        provided = self.spec if self.spec.machine else usual
         for name, keys in _PROVIDER_KEYS.items():
-            own, before, after = (getattr(each, name) for each in (old, usual, self.spec))
+            own, before, after = (getattr(each, name) for each in (old, usual, provided))
             given = (key for key in keys if getattr(own, key) == getattr(before, key))
             moved = {x: getattr(after, x) for x in given if getattr(after, x) != getattr(own, x)}
             values[name] = own.model_copy(update=moved)
