@@ -76,6 +76,11 @@ class GroupSizer:
         assert search.found is not None
         record(search.best, search.found)  # A leaner variant of it may have failed since.
         count = search.best.size.groups[self.group].nodes
+        current = self.base.system.nodes[self.group].count
+        is_tried = any(each.at == current for each in planner.evaluated_points)
+        if search.is_verified and count < current and not is_tried:
+            # More nodes can be worse, so a smaller answer says nothing about today's size.
+            search.probe({self.group: Equipment(current)})
         points = sorted(planner.evaluated_points, key=lambda each: each.at or 0)
         lower = [each for each in points if (each.at or 0) < count]
         failed = max((each.at or 0 for each in lower if each.status == "fail"), default=0)

@@ -191,10 +191,12 @@ def list_plan_key_figures(plan: PlanData) -> Iterator[tuple[str, str, str]]:
     summary = plan.summary
     is_load = plan.question.max_load is not None
     if summary.current is not None:
+        fails = any(each.at == summary.current and each.status == "fail" for each in plan.points)
+        can_shrink = not is_load and summary.value is not None and summary.value < summary.current
         yield (
             "Current load" if is_load else "Current size",
             format_load_or_node_count(plan, summary.current),
-            "",
+            "fails" if fails and can_shrink else "",
         )
     if best := next((each for each in plan.candidates if each.status == "pass"), None):
         yield "Cheapest", f"{best.count} x {best.machine}", ""
