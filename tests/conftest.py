@@ -40,7 +40,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     """Add the options with which `.ci/full` and `.ci/engine` run their jobs."""
     group = parser.getgroup("netsim")
     group.addoption("--job", action="append", choices=suites.JOBS, help="run its `full` tests")
-    group.addoption("--turn", type=int, help="run only this turn's part of each large `full` table")
+    group.addoption("--turn", type=int, help="run only this turn's part of each `full` table")
     group.addoption("--passed", type=Path, help="skip the tests in this file, and add new passes")
     group.addoption("--cpu-times", type=Path, help="write the CPU time of each test to this file")
 

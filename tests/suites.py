@@ -53,17 +53,10 @@ JOBS_BY_SUITE = {
     },
 }
 JOBS = {job: starts for jobs in JOBS_BY_SUITE.values() for job, starts in jobs.items()}
-#: A test with more `full` cases than this runs one of `TURNS` parts of them in a rotation.
-MAX_WHOLE_TABLE = 40
+#: A test with several `full` cases runs one of at most this many parts of them in a rotation.
 TURNS = 10
 #: These start first, so that no worker waits for one of them at the end.
 LONGEST = "tests/benchmarks/test_totals.py::test_work_and_memory_do_not_grow"
-#: These take minutes each, so a turn runs one. `large` always runs, because it also shows that
-#: the guard against runaway runs lets 1,000 nodes with 10,000 tasks finish.
-ALTERNATING = tuple(
-    f"tests/benchmarks/test_totals.py::test_work_and_memory_do_not_grow[{case}]"
-    for case in ("hot-uplink", "network-heavy", "one-application", "medium")
-)
 #: These guard against faults that only the long suites have found, so all their cases always run.
 NEVER_ROTATED = (
     "tests/analysis/experiment/test_draws.py",
@@ -98,12 +91,13 @@ def list_resting_cases(test_ids: Sequence[str], turn: int) -> set[str]:
     tables = defaultdict(list)
     for test_id in test_ids:
         tables[test_id.partition("[")[0]].append(test_id)
-    resting = set(ALTERNATING) - {ALTERNATING[turn % len(ALTERNATING)]}
+    resting: set[str] = set()
     for test, cases in tables.items():
-        if len(cases) > MAX_WHOLE_TABLE and not test.startswith(NEVER_ROTATED):
+        if not test.startswith(NEVER_ROTATED):
             # In their own order, every tenth case could have the same value of a parameter.
             cases.sort(key=lambda case: zlib.crc32(case.encode()))
-            resting |= set(cases) - set(cases[turn % TURNS :: TURNS])
+            parts = min(TURNS, len(cases))
+            resting |= set(cases) - set(cases[turn % parts :: parts])
     return resting
 
 

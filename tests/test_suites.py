@@ -138,16 +138,16 @@ def test_longest_match_gives_the_job_which_imports_the_file(test_id: str, job: s
     assert can_have_tests_of_job(test_id.partition("::")[0], job)
 
 
-def test_each_case_of_a_large_table_runs_in_one_turn_and_the_others_in_all() -> None:
+def test_cases_of_a_table_take_turns_and_guards_always_run() -> None:
     large = [f"tests/test_x.py::test_large[{n}]" for n in range(41)]
-    small = [f"tests/test_x.py::test_small[{n}]" for n in range(40)]
+    small = [f"tests/test_x.py::test_small[{n}]" for n in range(2)]
     guards = [f"{NEVER_ROTATED[0]}::test_large[{n}]" for n in range(41)]
-    cases = [*large, *small, *guards]
+    cases = [*large, *small, "tests/test_x.py::test_single", *guards]
 
     resting = [list_resting_cases(cases, turn) for turn in range(7, 7 + TURNS)]
 
     turns = [sum(case not in each for each in resting) for case in cases]
-    assert turns == [1] * 41 + [TURNS] * 81
+    assert turns == [1] * 41 + [TURNS // 2] * 2 + [TURNS] * 42
     assert [file for file in NEVER_ROTATED if not (REPO_ROOT / file).exists()] == []
 
 
