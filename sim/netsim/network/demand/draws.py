@@ -20,7 +20,7 @@ from netsim.network.demand.ledger import REPLICA_RESOURCE_KINDS
 from netsim.network.flows import Flow, list_flows
 from netsim.network.model.cpu_load import CpuLoad, Placement
 from netsim.network.model.deployments import LIKELY_SHARE, get_deployments
-from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
+from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model, cached_per_model
 from netsim.network.path.dns import load_dns_constants
 from netsim.scenario.fan_out import find_required_endpoints
 from netsim.scenario.open_load import split_endpoints_by_load
@@ -225,6 +225,7 @@ def _list_replicated_rps(model: Model) -> dict[str, float]:
     }
 
 
+@cached_per_model
 def _sum_rps_by_service(model: Model) -> dict[str, float]:
     rates = compute_demand(model).rps_by_workload
     rps = defaultdict[str, float](float)
@@ -286,7 +287,7 @@ def _iter_shared_tasks(model: Model) -> Iterator[SharedTask]:
 def _judge_choices(model: Model, flow: Flow, service: str, choices: int) -> Iterator[SharedTask]:
     demand = compute_demand(model)
     tasks = len(flow.stops[-1])
-    rps = _sum_rps_by_service(model)[service]
+    rps = _sum_rps_by_service(model).get(service)
     if not rps:
         return
     own_share = flow.compute_rps(demand.rps_by_workload) / rps
@@ -319,11 +320,18 @@ def _estimate_task_utilization(model: Model, demand: Demand, service: str, share
     tasks = model.services[service]
     ratio = share * len(tasks)
     node = tasks[0].node
-    own = {f"{tasks[0].name}/{kind}" for kind in REPLICA_RESOURCE_KINDS}
-    found = [ratio * each.utilization for each in demand.resources if each.name in own]
+    utilizations = _map_utilizations(model)
+    own = (f"{tasks[0].name}/{kind}" for kind in REPLICA_RESOURCE_KINDS)
+    found = [ratio * utilizations[name] for name in own if name in utilizations]
     extra = demand.cpus.get(service, 0.0) * (share - 1 / len(tasks)) / node.cores
-    found += (x.utilization + extra for x in demand.resources if x.name == node.cpu_resource_name)
+    if node.cpu_resource_name in utilizations:
+        found.append(utilizations[node.cpu_resource_name] + extra)
     return max(found, default=0.0)
+
+
+@cached_per_model
+def _map_utilizations(model: Model) -> dict[str, float]:
+    return {each.name: each.utilization for each in reversed(compute_demand(model).resources)}
 
 
 def _count_lasting_choices(model: Model, flow: Flow) -> int:
