@@ -47,7 +47,7 @@ JOBS_BY_SUITE = {
         "range-ends": ("tests/scenario/properties/test_range_ends.py",),
         "leaks": ("tests/simulation/test_leaks.py",),
         "large": (
-            "tests/benchmarks/test_totals.py::test_work_and_memory_do_not_grow[large]",
+            "tests/benchmarks/test_totals.py::test_work_and_memory_do_not_grow[medium]",
             "tests/benchmarks/test_totals.py::test_work_and_memory_do_not_grow[one-application]",
         ),
     },

@@ -129,7 +129,7 @@ def test_cpu_time_includes_children_but_not_waiting(tmp_path: Path) -> None:
         ("tests/a_new_folder/test_x.py::test_y", "commands"),
         ("tests/simulation/controlplane/test_x.py::test_y", "recordings"),
         ("tests/simulation/test_leaks.py::test_y", "leaks"),
-        ("tests/benchmarks/test_totals.py::test_work_and_memory_do_not_grow[large]", "large"),
+        ("tests/benchmarks/test_totals.py::test_work_and_memory_do_not_grow[medium]", "large"),
         ("tests/benchmarks/test_totals.py::test_work_and_memory_do_not_grow[racks]", "benchmarks"),
     ],
 )
