@@ -131,7 +131,7 @@ def render_in_world(file: Path, world: tuple[int, str, float], patch: pytest.Mon
         guesses.setattr(estimates, "_find_typical_cpu_and_memory", find_other_cost)
         screen = render_run(netsim.run(file, effort="quick"))
     # The next command offers the assumed nodes, because the stack is known to fit on them.
-    return re.sub(r"--nodes \S+", "--nodes", screen)
+    return re.sub(r"\d+x\d+( is \d+\snodes?)?", "NODES", screen)
 
 
 @pytest.mark.slow

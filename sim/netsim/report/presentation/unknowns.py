@@ -50,7 +50,7 @@ def describe_unknowns(result: ResultData) -> UnknownsView | None:
     unchecked = by_code.get(FINDING_NOT_CHECKED)
     unmodeled = summarize_not_modeled(summary.not_modeled)
     gains = join_with_conjunction([_GAIN_BY_UNKNOWN[each] for each in summary.unknowns])
-    example = " (3x4 is 3 nodes of 4 CPUs)" if "3x4" in summary.missing_options else ""
+    example = _explain_nodes(summary.missing_options)
     pronoun = "it" if summary.unknowns == ("load",) else "them"
     consequence = f"Results that depend on {pronoun} are left out or marked."
     return UnknownsView(
@@ -63,6 +63,14 @@ def describe_unknowns(result: ResultData) -> UnknownsView | None:
         next_gain=f"For {gains}, enter your own values{example}:",
         next_command=_format_next_command(result),
     )
+
+
+def _explain_nodes(options: Sequence[str]) -> str:
+    if "--nodes" not in options:
+        return ""
+    size = options[options.index("--nodes") + 1]
+    nodes, cpus = map(float, size.split("x"))
+    return f" ({size} is {format_count(nodes, 'node')} of {format_count(cpus, 'CPU')})"
 
 
 def _describe_path(path: Message) -> str:
