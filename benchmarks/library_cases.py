@@ -64,11 +64,9 @@ def preview() -> None:
 
     gc.set_threshold(*GC_THRESHOLDS)
     session = WhatIfSession("swarm.yaml")
-    field = next(iter(Question.model_fields))  # Its name depends on the version.
     for replicas in (20, 21, 22):
         cancel = threading.Event()
-        text = str(replicas) if field == "typed" else replicas
-        question = Question(**{field: {"services.api-0-0.replicas": text}})
+        question = Question(typed={"services.api-0-0.replicas": str(replicas)})
         start_s = time.process_time()
         session.answer(question, cancel, lambda x, c=cancel: "stage" in x and c.set())
     print(time.process_time() - start_s)

@@ -119,8 +119,9 @@ def test_plan_and_run_find_the_same_max_load() -> None:
     planned = netsim.plan("web.yaml", max_load="users").summary
     found = netsim.run("web.yaml", effort="quick", failure_matrix=False).summary.capacity.rps
 
-    expected = pytest.approx((found.value, found.low, found.high), rel=1e-4)
-    assert (planned.value, planned.low, planned.high) == expected
+    assert (planned.value, planned.low) == pytest.approx((found.value, found.low), rel=1e-4)
+    # The runs that name the bottleneck can show that a load within the interval fails.
+    assert found.value < found.high <= planned.high * (1 + 1e-4)
 
 
 @pytest.mark.parametrize("values", [["30/s", "2x"], ["2x", "30/s"]])
