@@ -13,6 +13,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from statistics import fmean
 from typing import NamedTuple
 
+from netsim.core.criteria import SATURATED_UTILIZATION
 from netsim.core.grouping import group_by_key
 from netsim.core.time_units import PS_PER_S
 from netsim.network.demand.compute import Demand, compute_demand
@@ -97,7 +98,8 @@ class SharedTask(NamedTuple):
         service: The service that it calls.
         meeting: The callers or connections that meet.
         choices: All of them.
-        min_share: A task with more than this share of the service's requests has that many.
+        min_share: A task with more than this share of the service's requests has that many, and
+            is saturated if the sample is.
         rps: The requests of the service.
         utilization: That of the task's busiest resource.
     """
@@ -303,6 +305,9 @@ def _judge_choices(model: Model, flow: Flow, service: str, choices: int) -> Iter
     if utilization and _is_clearly_busier(utilization, usual_utilization):
         chance = compute_collision_chance(count, choices, tasks)
         min_share = compute_share(count - 0.5)
+        if utilization >= SATURATED_UTILIZATION:
+            # Timeouts can undo the choice during a run, which then says nothing about saturation.
+            min_share = max(min_share, compute_share(count) * SATURATED_UTILIZATION / utilization)
         caller = str(flow.key_path[1]) if flow.source == OUTSIDE_ENDPOINT else flow.source
         yield SharedTask(chance, caller, service, count, choices, min_share, rps, utilization)
 
