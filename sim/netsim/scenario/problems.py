@@ -105,7 +105,11 @@ def shorten_text(text: str) -> str:
         if len(text) <= MAX_VALUE_CHARS_IN_ERROR
         else text[: MAX_VALUE_CHARS_IN_ERROR - 3] + "..."
     )
-    return short if short.isprintable() else short.encode("unicode_escape").decode("ascii")
+    return _escape(short)
+
+
+def _escape(text: str) -> str:
+    return text if text.isprintable() else text.encode("unicode_escape").decode("ascii")
 
 
 def join_quoted(names: Iterable[str], conjunction: str = "and") -> str:
@@ -115,8 +119,13 @@ def join_quoted(names: Iterable[str], conjunction: str = "and") -> str:
 
 def format_key_path(path: Iterable[str | int]) -> str:
     """Format a key path as users write it, such as `services.web.ports[0].target`."""
-    parts = (f"[{p}]" if isinstance(p, int) else f".{shorten_text(p)}" for p in path)
+    parts = (f"[{p}]" if isinstance(p, int) else f".{_escape(p)}" for p in path)
     return "".join(parts).removeprefix(".")
+
+
+def shorten_key_path(path: Iterable[str | int]) -> str:
+    """Format a key path for an error message. With long keys, it cannot be read back."""
+    return format_key_path(p if isinstance(p, int) else shorten_text(p) for p in path)
 
 
 def find_closest_name(name: object, valid_names: Iterable[str]) -> str | None:

@@ -20,8 +20,8 @@ from netsim.scenario.problems import (
     PathTuple,
     Problem,
     ScenarioError,
-    format_key_path,
     format_yaml_value,
+    shorten_key_path,
     shorten_text,
 )
 from netsim.scenario.sanitize import escape_control_characters, sanitize_strings
@@ -225,7 +225,7 @@ class YamlNode:
         If `of_key` is true, the error points at the key instead of its value.
         """
         return Problem(
-            *self.get_position(path, of_key=of_key), code, format_key_path(path), message, help
+            *self.get_position(path, of_key=of_key), code, shorten_key_path(path), message, help
         )
 
 
@@ -503,5 +503,5 @@ class _TreeBuilder:
             len(outer.node.value) if isinstance(outer.node.value, list) else (outer.key or "?")[0]
             for outer in self.stack[:-1]
         )
-        path = format_key_path([*parents, key]) if key else ""
+        path = shorten_key_path([*parents, key]) if key else ""
         self.problems.append(Problem(self.file, *position, code, path, text, help))

@@ -118,7 +118,7 @@ def test_generated_stack_runs(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.sample(every=30)
+@pytest.mark.sample("279", every=30)  # This one has a route with a very long name.
 @pytest.mark.parametrize("seed", range(300))
 def test_stack_with_awkward_names_loads_and_imports(seed: int, tmp_path: Path) -> None:
     text, nodes = generate_awkward_stack(seed)
