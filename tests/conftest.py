@@ -40,7 +40,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     """Add the options with which `.ci/full` and `.ci/engine` run their jobs."""
     group = parser.getgroup("netsim")
     group.addoption("--job", action="append", choices=suites.JOBS, help="run its `full` tests")
-    group.addoption("--turn", type=int, help="run only this turn's part of each `full` table")
+    group.addoption("--gate", action="store_true", help="run only the fixed sample of `full` cases")
     group.addoption("--passed", type=Path, help="skip the tests in this file, and add new passes")
     group.addoption("--cpu-times", type=Path, help="write the CPU time of each test to this file")
 
@@ -109,15 +109,14 @@ def pytest_make_collect_report(
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Give all workers the same order, and keep only the tests of the selected jobs and turn."""
+    """Give all workers the same order, and keep only the tests of the selected jobs and sample."""
     items.sort(key=lambda item: (not item.nodeid.startswith(suites.LONGEST), item.path))
     if jobs := config.getoption("job"):
         items[:] = [item for item in items if suites.find_job(item.nodeid) in jobs]
-    turn = config.getoption("turn")
-    if turn is not None:
+    if config.getoption("gate"):
         long_ids = [item.nodeid for item in items if item.get_closest_marker("full")]
-        resting = suites.list_resting_cases(long_ids, turn)
-        items[:] = [item for item in items if item.nodeid not in resting]
+        left_out = set(long_ids) - suites.choose_gate_cases(long_ids, suites.read_failed_before())
+        items[:] = [item for item in items if item.nodeid not in left_out]
 
 
 @pytest.hookimpl(optionalhook=True)

@@ -5,9 +5,9 @@ As a command, `python -m tests.suites SUITE` prints the jobs of `engine`, or for
 
 from __future__ import annotations
 
+import hashlib
 import re
 import sys
-import zlib
 from collections import defaultdict
 from collections.abc import Sequence
 from functools import cache
@@ -53,19 +53,11 @@ JOBS_BY_SUITE = {
     },
 }
 JOBS = {job: starts for jobs in JOBS_BY_SUITE.values() for job, starts in jobs.items()}
-#: A test with several `full` cases runs one of at most this many parts of them in a rotation.
-TURNS = 10
+#: The share of a test's `full` cases that `.ci/full` and `.ci/engine` run without `--all`.
+SAMPLED_SHARE = 0.1
+FAILED_BEFORE_FILE = Path(__file__).with_name("failed_before.txt")
 #: These start first, so that no worker waits for one of them at the end.
 LONGEST = "tests/benchmarks/test_totals.py::test_work_and_memory_do_not_grow"
-#: These guard against faults that only the long suites have found, so all their cases always run.
-NEVER_ROTATED = (
-    "tests/analysis/experiment/test_draws.py",
-    "tests/analysis/recommend/test_misconfigured_settings.py",
-    "tests/analysis/recommend/test_named_causes.py",
-    "tests/analysis/test_misses.py",
-    "tests/cli/test_fix.py",
-    "tests/report/html/test_run_page.py",
-)
 _HELPER_PATTERN = re.compile(r"^from ((?:tests|tools)[\w.]*) import (\([^)]*|.*)", re.MULTILINE)
 _LONG_MODULE_PATTERN = re.compile(r"^pytestmark = pytest\.mark\.(slow|full)$", re.MULTILINE)
 
@@ -86,19 +78,37 @@ def can_have_tests_of_job(file: str, job: str) -> bool:
     return find_job(file) == job or any(start.startswith(file) for start in JOBS[job])
 
 
-def list_resting_cases(test_ids: Sequence[str], turn: int) -> set[str]:
-    """Return the cases that a turn leaves out. Each runs at least once in `TURNS` turns."""
+def read_failed_before() -> set[str]:
+    """Return the cases, tests and files that have failed before."""
+    lines = FAILED_BEFORE_FILE.read_text(encoding="utf-8").splitlines()
+    return {line for line in lines if line and not line.startswith("#")}
+
+
+def list_names(test_id: str) -> set[str]:
+    """Return the names that select a case: its own ID, that of its test, and its file."""
+    return {test_id, test_id.partition("[")[0], test_id.partition("::")[0]}
+
+
+def choose_gate_cases(test_ids: Sequence[str], failed_before: set[str]) -> set[str]:
+    """Return a fixed sample of each test's cases, and the cases that have failed before.
+
+    A case's own name decides whether it is in the sample, so other cases can come and go. Only a
+    test that would have no case in a job runs the one that came closest.
+    """
     tables = defaultdict(list)
     for test_id in test_ids:
-        tables[test_id.partition("[")[0]].append(test_id)
-    resting: set[str] = set()
-    for test, cases in tables.items():
-        if not test.startswith(NEVER_ROTATED):
-            # In their own order, every tenth case could have the same value of a parameter.
-            cases.sort(key=lambda case: zlib.crc32(case.encode()))
-            parts = min(TURNS, len(cases))
-            resting |= set(cases) - set(cases[turn % parts :: parts])
-    return resting
+        tables[find_job(test_id), test_id.partition("[")[0]].append(test_id)
+    sampled = {each for each in test_ids if _hash_to_fraction(each) < SAMPLED_SHARE}
+    closest = {min(cases, key=_hash_to_fraction) for cases in tables.values()}
+    failed = {each for each in test_ids if list_names(each) & failed_before}
+    return sampled | closest | failed
+
+
+def _hash_to_fraction(test_id: str) -> float:
+    """Return a number from 0 to 1 that stays the same if the test moves to another file."""
+    name = test_id.partition("::")[2]
+    digest = hashlib.sha256(name.encode()).digest()
+    return int.from_bytes(digest[:4]) / 2**32
 
 
 def has_only_long_tests(file: Path) -> bool:

@@ -13,11 +13,11 @@ from tests.helpers import REPO_ROOT
 from tests.suites import (
     JOBS,
     JOBS_BY_SUITE,
-    NEVER_ROTATED,
-    TURNS,
     can_have_tests_of_job,
+    choose_gate_cases,
     find_job,
-    list_resting_cases,
+    list_names,
+    read_failed_before,
 )
 
 TESTS = """
@@ -138,17 +138,61 @@ def test_longest_match_gives_the_job_which_imports_the_file(test_id: str, job: s
     assert can_have_tests_of_job(test_id.partition("::")[0], job)
 
 
-def test_cases_of_a_table_take_turns_and_guards_always_run() -> None:
-    large = [f"tests/test_x.py::test_large[{n}]" for n in range(41)]
-    small = [f"tests/test_x.py::test_small[{n}]" for n in range(2)]
-    guards = [f"{NEVER_ROTATED[0]}::test_large[{n}]" for n in range(41)]
-    cases = [*large, *small, "tests/test_x.py::test_single", *guards]
+def list_cases(name: str, count: int) -> list[str]:
+    return [f"tests/test_x.py::test_{name}[{n}]" for n in range(count)]
 
-    resting = [list_resting_cases(cases, turn) for turn in range(7, 7 + TURNS)]
 
-    turns = [sum(case not in each for each in resting) for case in cases]
-    assert turns == [1] * 41 + [TURNS // 2] * 2 + [TURNS] * 42
-    assert [file for file in NEVER_ROTATED if not (REPO_ROOT / file).exists()] == []
+def test_gate_has_a_tenth_of_the_cases_and_one_of_each_test() -> None:
+    large = choose_gate_cases(list_cases("large", 1000), set())
+    small = [choose_gate_cases(list_cases(f"small_{n}", 2), set()) for n in range(20)]
+
+    assert 70 <= len(large) <= 130  # Three standard deviations of a binomial count.
+    assert all(small)
+
+
+def test_gate_keeps_its_cases_if_others_come_or_their_file_moves() -> None:
+    cases = list_cases("large", 200)
+    moved = [each.replace("test_x.py", "test_y.py") for each in reversed(cases)]
+    chosen = choose_gate_cases(cases, set())
+
+    assert choose_gate_cases(list_cases("large", 300), set()) & set(cases) == chosen
+    assert choose_gate_cases(moved, set()) == {x.replace("test_x.py", "test_y.py") for x in chosen}
+
+
+def test_job_has_the_same_cases_alone_as_with_other_jobs() -> None:
+    test = "tests/benchmarks/test_totals.py::test_work_and_memory_do_not_grow"
+    large, benchmarks = [f"{test}[medium]"], [f"{test}[racks]"]
+
+    together = choose_gate_cases(large + benchmarks, set())
+
+    assert together == choose_gate_cases(large, set()) | choose_gate_cases(benchmarks, set())
+
+
+@pytest.mark.parametrize(
+    ("entry", "added"),
+    [
+        ("tests/test_x.py::test_a[1]", slice(1, 2)),
+        ("tests/test_x.py::test_a", slice(20)),
+        ("tests/test_x.py", slice(40)),
+    ],
+)
+def test_what_has_failed_before_joins_the_gate(entry: str, added: slice) -> None:
+    cases = list_cases("a", 20) + list_cases("ab", 20)
+    sample = choose_gate_cases(cases, set())
+
+    assert choose_gate_cases(cases, {entry}) == sample | set(cases[added]) != sample
+
+
+@pytest.mark.slow
+def test_each_entry_of_failed_before_names_a_test() -> None:
+    entries = read_failed_before()
+    files = {entry.partition("::")[0] for entry in entries}
+    command = [sys.executable, "-m", "pytest", "-n0", "-m", "", "--collect-only", "-q", *files]
+
+    process = subprocess.run(command, cwd=REPO_ROOT, capture_output=True, text=True)
+
+    names = {name for line in process.stdout.splitlines() for name in list_names(line)}
+    assert entries - names == set(), process.stderr
 
 
 def test_jobs_name_tests_that_exist() -> None:

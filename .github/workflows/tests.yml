@@ -16,8 +16,7 @@ jobs:
           python-version: "3.11"
       - run: .ci/run
   full:
-    # The long checks, weekly and on request.
-    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    # The long checks: their fixed sample for each change, and every case weekly and on request.
     runs-on: ubuntu-latest
     strategy:
       fail-fast: false
@@ -28,7 +27,10 @@ jobs:
       - uses: actions/setup-python@v5
         with:
           python-version: "3.11"
-      - run: .ci/full --all ${{ matrix.job }}
+      - if: github.event_name == 'push' || github.event_name == 'pull_request'
+        run: .ci/full ${{ matrix.job }}
+      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+        run: .ci/full --all ${{ matrix.job }}
   versions:
     # The README's commands and a subset of the tests. Python 3.11 also gets the lowest dependencies.
     runs-on: ubuntu-latest
