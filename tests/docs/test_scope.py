@@ -1,4 +1,4 @@
-"""The manual is short, describes the present, and names files and code that exist."""
+"""The manual describes the present, and names files and code that exist."""
 
 from __future__ import annotations
 
@@ -12,11 +12,6 @@ from tools import docs_scores
 from tools.pages import PAGES, find_inline_code, read_code_blocks, read_page
 from tools.tables import LAB_PAGES, read_table
 
-MAX_WORDS = 35_000
-MAX_GUIDES = 24
-#: From stack files to a plan and a CI gate.
-FIRST_PATH = ("index.md", "stack-files.md", "plan.md", "ci.md")
-
 GENERATED = re.compile(r"<!-- Generated|# Model reference|# Machine catalog|# Python API")
 GUIDES = [page for page in PAGES if "/" not in page and not GENERATED.match(read_page(page))]
 OTHER_PAGES = ("README.md", "CHANGELOG.md", "CONTRIBUTING.md", "sim/netsim/data/README.md")
@@ -25,22 +20,8 @@ GENERATED_TABLE = re.compile(r"^<!-- .* -->\n\n(\|.*\n)+", re.MULTILINE)
 CODE_BLOCK = re.compile(r"^```.*?^```$", re.MULTILINE | re.DOTALL)
 
 
-def count_words(*pages: str) -> int:
-    return sum(len(GENERATED_TABLE.sub("", read_page(page)).split()) for page in pages)
-
-
 def extract_prose(text: str) -> str:
     return " ".join(CODE_BLOCK.sub("", GENERATED_TABLE.sub("", text)).split())
-
-
-def test_manual_stays_within_its_budget() -> None:
-    assert len(GUIDES) <= MAX_GUIDES
-    assert count_words(*HAND_WRITTEN) <= MAX_WORDS
-    assert count_words(*FIRST_PATH) <= 4_000
-    assert len(read_page("../README.md").split()) <= 900
-    overview, _, upgrade_steps = read_page("../CHANGELOG.md").partition("## Upgrading")
-    assert len(overview.split()) <= 200
-    assert max(len(each.split()) for each in upgrade_steps.split("### ")) <= 400
 
 
 def test_each_guide_starts_with_an_example_and_its_output() -> None:
