@@ -17,9 +17,6 @@ jobs:
       - run: netsim warmup
       - run: python -m tools.consistency --minutes 60 --processes 4 --write-docs
       - if: always()
-        continue-on-error: true # These are known to miss. The log shows by how much.
-        run: python -m tools.consistency --replay tests/data/misses/open/*.yaml
-      - if: always()
         run: git diff --output out/consistency/docs.patch docs validation tools
       - if: always()
         uses: actions/upload-artifact@v4

@@ -14,13 +14,14 @@ import yaml
 import netsim
 from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
+from tests.helpers import REPO_ROOT
 from tools.consistency import __main__ as command
 from tools.consistency.canary import CANARY, SERVES_OVERLOAD
 from tools.consistency.case import Case
 from tools.consistency.checking import FINISHES, NO_ERROR, SeedReport, run_check
 from tools.consistency.misses import Miss, shrink_miss
 from tools.consistency.queues import COVERS
-from tools.consistency.registry import CHECKS, Check, Observation
+from tools.consistency.registry import CHECKS, FIGURES, Check, Figure, Observation
 from tools.consistency.rewrites import renumber_nodes
 from tools.consistency.scenarios import Keys
 from tools.consistency.schedule import Schedule, run_checks
@@ -135,7 +136,40 @@ def test_replay_reads_every_input_from_the_file(
 
     again = Miss.of_report(Miss.read(file).replay(tmp_path))
 
-    assert again == Miss("made-up", 3, {COVERS.name: "first line second line"}, drawn)
+    why = {COVERS.name: "first line second line"}
+    assert again == Miss.read(file) == Miss("made-up", 3, why, drawn, {COVERS.name: 1})
+
+
+def miss_by(*sizes: float, figure: Figure = COVERS) -> list[Observation]:
+    return [figure.observe(value=False, size=size) for size in sizes]
+
+
+@pytest.mark.parametrize(
+    ("observations", "changes"),
+    [
+        (miss_by(2.5), []),
+        ([*miss_by(2), COVERS.observe(value=True, size=9)], []),
+        (miss_by(2.501), ["grew from 2.5 to 2.51"]),
+        (miss_by(2, 1), ["grew from 2.5 to 3.0"]),
+        (miss_by(2) + miss_by(1, figure=NO_ERROR), ["grew from 0 to 1.0"]),
+        ([COVERS.observe(value=True)], ["no longer misses"]),
+    ],
+    ids=["same", "smaller", "larger", "one more", "other figure", "gone"],
+)
+def test_replay_of_an_open_miss_must_miss_within_its_size(
+    observations: list[Observation], changes: list[str]
+) -> None:
+    known = Miss.of_report(SeedReport("queues", 0, miss_by(2.5)))
+
+    replayed = Miss.of_report(SeedReport("queues", 0, observations))
+
+    assert [each.partition(":")[0] for each in known.list_changes(replayed)] == changes
+
+
+def test_each_open_miss_has_a_size_for_each_of_its_figures() -> None:
+    for file in (REPO_ROOT / command.OPEN_MISSES).iterdir():
+        miss = Miss.read(file)
+        assert set() < miss.size.keys() == miss.why.keys() <= FIGURES.keys(), file
 
 
 def test_error_is_a_miss_and_shrinks_to_the_same_error(

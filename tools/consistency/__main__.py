@@ -89,7 +89,7 @@ def _run_and_save(options: argparse.Namespace) -> None:
 
 def _print_miss(file: Path, miss: Miss) -> None:
     for figure, why in miss.why.items():
-        print(f"{file}: NOT {figure}: {why}", flush=True)
+        print(f"{file}: NOT {figure} (size {miss.size[figure]}): {why}", flush=True)
 
 
 def _read_reports(folder: Path) -> list[SeedReport]:

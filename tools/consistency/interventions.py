@@ -67,7 +67,8 @@ def check_interventions(case: Case) -> Iterator[Observation]:
         after = count_unserved(_simulate(changed))
         detail = f"{document['name']}: {cause.code} at {cause.where} {cause.share:.0%}"
         has_helped = after <= before * (1 - cause.share / 2)
-        yield REMOVAL_HELPS.observe(has_helped, f"{detail}, {before} -> {after} failures")
+        detail += f", {before} -> {after} failures"
+        yield REMOVAL_HELPS.observe(has_helped, detail, size=after / before)
 
 
 def _simulate(document: Keys) -> netsim.Result:

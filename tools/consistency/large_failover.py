@@ -33,7 +33,7 @@ from netsim.scenario.thresholds import parse_thresholds
 from netsim.simulation.run import SimulationRun, simulate
 from netsim.simulation.runner.work import RunSize
 from tools.consistency.case import Case
-from tools.consistency.registry import Figure, Observation, consistency_check
+from tools.consistency.registry import Figure, Observation, consistency_check, measure_factor
 
 COMPARED_ROWS, MAX_RATIO, MIN_COMPARED_COUNT = 3, 1.5, 500
 #: The long run goes on for this long after the row's, and its last seconds are judged.
@@ -210,7 +210,7 @@ def compare_row(row: FailureImpact, long: LongRun) -> Iterator[Observation]:
         return
     low, high = sorted((figure.value, long.failed))
     if high > MIN_COMPARED_COUNT:
-        yield IS_CLOSE.observe(high <= MAX_RATIO * low, detail)
+        yield IS_CLOSE.observe(high <= MAX_RATIO * low, detail, measure_factor(low, high))
     is_within = (figure.low or 0) <= long.failed <= (figure.high or 0)
     yield RANGE_HOLDS.observe(float(is_within), detail)
 

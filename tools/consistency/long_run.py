@@ -42,6 +42,11 @@ def describe_unmet(checks: list[ThresholdResult]) -> list[str]:
     return [f"{c.text}: {c.status} at {c.value}" for c in checks if c.status != "pass"]
 
 
+def measure_unmet(checks: list[ThresholdResult]) -> int:
+    """Return the size of a miss of checks that should pass: 2 if one fails, and otherwise 1."""
+    return 2 if any(check.status == "fail" for check in checks) else 1
+
+
 def is_clear_failure(check: ThresholdResult) -> bool:
     """Return whether a check fails by more than `CLEAR_MARGIN`."""
     return check.status == "fail" and (check.margin is None or check.margin < -CLEAR_MARGIN)

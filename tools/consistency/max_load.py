@@ -11,6 +11,7 @@ from tools.consistency.long_run import (
     describe_unmet,
     is_count,
     iter_failures_in_counts,
+    measure_unmet,
     run_longer,
     run_plain,
 )
@@ -52,5 +53,7 @@ def check_max_load(case: Case) -> Iterator[Observation]:
             break
     if any(is_count(check) and check.status != "pass" for check in long.thresholds):
         checks += filter(is_count, run_plain(scenario).thresholds)
-    unmet = [*describe_unmet(checks), *iter_failures_in_counts(long, is_steady=True)]
-    yield LOW_END_PASSES.observe(not unmet, f"{low:.4g}x: {unmet}")
+    failures = list(iter_failures_in_counts(long, is_steady=True))
+    unmet = [*describe_unmet(checks), *failures]
+    size = measure_unmet(checks) + len(failures)
+    yield LOW_END_PASSES.observe(not unmet, f"{low:.4g}x: {unmet}", size)

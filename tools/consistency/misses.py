@@ -1,17 +1,18 @@
 """Saves the inputs on which a check fails, and replays them without their generator.
 
 A miss file is a scenario file. The comment at its top is YAML too: it names the check, says why
-each figure missed, and holds the check's other inputs.
+each figure missed and by how much, and holds the check's other inputs.
 """
 
 from __future__ import annotations
 
 import itertools
+import math
 import re
 import shutil
 import textwrap
 from collections.abc import Iterable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -53,12 +54,14 @@ class Miss:
         seed: The seed of the runs. It draws the inputs only if there are none.
         why: One line for each figure that missed, by its name.
         inputs: What the check drew.
+        size: For each figure that missed, the sum of the sizes of its misses, rounded up.
     """
 
     check: str
     seed: int
     why: dict[str, str]
     inputs: Keys
+    size: dict[str, float] = field(default_factory=dict)
 
     @classmethod
     def of_report(cls, report: SeedReport) -> Miss:
@@ -66,7 +69,9 @@ class Miss:
         why: dict[str, str] = {}
         for each in report.misses:
             why.setdefault(each.figure, " ".join(each.detail.split())[:MAX_WHY_LENGTH])
-        return cls(report.check, report.seed, why, report.inputs or {})
+        sizes = group_by_key((each.figure, each.size) for each in report.misses)
+        size = {figure: math.ceil(100 * sum(own)) / 100 for figure, own in sizes.items()}
+        return cls(report.check, report.seed, why, report.inputs or {}, size)
 
     @classmethod
     def read(cls, file: Path, check: str | None = None) -> Miss:
@@ -81,7 +86,8 @@ class Miss:
         comment = itertools.takewhile(lambda line: line.startswith("#"), text.splitlines())
         header = yaml.safe_load("".join(f"{line[2:]}\n" for line in comment))
         inputs |= header.get("inputs", {})
-        return cls(check or header["check"], header["seed"], header["why"], inputs)
+        size = header.get("size", {})
+        return cls(check or header["check"], header["seed"], header["why"], inputs, size)
 
     @property
     def name(self) -> str:
@@ -93,6 +99,7 @@ class Miss:
         others = dict(self.inputs)
         scenario = others.pop(SCENARIO, None)
         header: Keys = {"check": self.check, "seed": self.seed, "why": self.why}
+        header["size"] = self.size
         if others:
             header["inputs"] = others
         lines = yaml.dump(header, Dumper=_HeaderDumper, sort_keys=False, width=2 * MAX_WHY_LENGTH)
@@ -107,6 +114,15 @@ class Miss:
     def replay(self, folder: Path) -> SeedReport:
         """Run the check again in this process. Its files go into `folder`."""
         return run_check(self.check, Case(self.seed, folder, saved=self.inputs))
+
+    def list_changes(self, replayed: Miss) -> list[str]:
+        """Describe each figure that a replay misses by more than this one, or no longer misses."""
+        changes = [f"no longer misses: {x}" for x in self.size if x not in replayed.size]
+        for figure, size in replayed.size.items():
+            bound = self.size.get(figure, 0)
+            if size > bound:
+                changes.append(f"grew from {bound} to {size}: {figure}: {replayed.why[figure]}")
+        return changes
 
 
 def keep_sample(reports: Iterable[SeedReport], source: Path, target: Path) -> list[Path]:

@@ -13,11 +13,15 @@ if TYPE_CHECKING:
 
 
 class Observation(NamedTuple):
-    """One value of a figure: a measurement, or whether a condition held, with the evidence."""
+    """One value of a figure: a measurement, or whether a condition held, with the evidence.
+
+    `size` says how bad it is if the condition did not hold. Without a measure, a miss counts 1.
+    """
 
     figure: str
     value: float
     detail: str
+    size: float = 1.0
 
 
 @dataclass(frozen=True)
@@ -36,11 +40,16 @@ class Figure:
         """Register the figure, so that stored observations can be summarized."""
         FIGURES[self.name] = self
 
-    def observe(self, value: float, detail: object = "") -> Observation:
+    def observe(self, value: float, detail: object = "", size: float = 1.0) -> Observation:
         """Return an observation of this figure."""
-        return Observation(
-            self.name, value if isinstance(value, float) else bool(value), str(detail)
-        )
+        value = value if isinstance(value, float) else bool(value)
+        return Observation(self.name, value, str(detail), float(size))
+
+
+def measure_factor(count: float, other: float) -> float:
+    """Return by which factor two counts differ. A count below 1 is taken as 1."""
+    low, high = sorted((count, other))
+    return max(high, 1) / max(low, 1)
 
 
 CheckFunction = Callable[["Case"], Iterator[Observation]]

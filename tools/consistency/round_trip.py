@@ -73,6 +73,11 @@ class Score(NamedTuple):
         is_close = self.rate_error <= RATE_TOLERANCE and self.latency_error <= LATENCY_TOLERANCE
         return is_close and self.at_logged_load == "pass"
 
+    @property
+    def miss_size(self) -> float:
+        """The larger error, and 1 more if the logged load does not pass."""
+        return max(self.rate_error, self.latency_error) + (self.at_logged_load != "pass")
+
 
 def generate_logged_stack(seed: int) -> LoggedStack:
     """Return one to three applications, perhaps with a database, behind a proxy or none."""
@@ -236,5 +241,5 @@ def check_round_trip(case: Case) -> Iterator[Observation]:
     """Import the log of a generated stack, and compare the result with that stack."""
     stack = LoggedStack(**case.draw(lambda seed: generate_logged_stack(seed)._asdict()))
     score = score_stack(stack, case.folder)
-    yield IS_REPRODUCED.observe(score.is_reproduced, score)
+    yield IS_REPRODUCED.observe(score.is_reproduced, score, score.miss_size)
     yield FAILS_AT_OVERLOAD.observe(score.at_overload != "pass", score)

@@ -15,7 +15,7 @@ from netsim.analysis.experiment.effort import EFFORTS
 from netsim.analysis.inputs.loading import loads
 from netsim.results.schema.failure_matrix import FailureImpact
 from tools.consistency.case import Case
-from tools.consistency.registry import Figure, Observation, consistency_check
+from tools.consistency.registry import Figure, Observation, consistency_check, measure_factor
 
 FINDS_LOSS = Figure("a case that does not recover is not said to")
 NO_FALSE_LOSS = Figure("a row that is said not to recover does not", at_least=0.95)
@@ -45,7 +45,8 @@ def compare_rows(
             yield FINDS_LOSS.observe(row.is_ongoing, detail)
         if row.is_ongoing:
             yield NO_FALSE_LOSS.observe(full.is_ongoing, detail)
-        yield AGREES.observe(row.agrees_with(full), detail)
+        factor = measure_factor(row.projected_failures, full.projected_failures)
+        yield AGREES.observe(row.agrees_with(full), detail, factor)
 
 
 @consistency_check("screening", takes_any_scenario=True)

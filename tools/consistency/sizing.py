@@ -13,7 +13,7 @@ from typing import Any
 
 import netsim
 from tools.consistency.case import Case, run_until_max_load
-from tools.consistency.long_run import SEED_OFFSET, describe_unmet, is_clear_failure
+from tools.consistency.long_run import SEED_OFFSET, describe_unmet, is_clear_failure, measure_unmet
 from tools.consistency.registry import Figure, Observation, consistency_check
 
 ANSWER_HOLDS = Figure("a passed answer of plan or fix does not clearly fail in run")
@@ -97,8 +97,9 @@ def check_load_interval(case: Case) -> Iterator[Observation]:
     file = case.write("swarm.yaml", case.draw_scenario(generate_swarm))
     factor = run_until_max_load(file, case.seed).summary.capacity.factor
     if factor.low:
-        unmet = describe_unmet(_run(file, case.seed, {}, factor.low).thresholds)
-        yield LOW_END_RUNS.observe(not unmet, f"{factor}: {unmet}")
+        checks = _run(file, case.seed, {}, factor.low).thresholds
+        unmet = describe_unmet(checks)
+        yield LOW_END_RUNS.observe(not unmet, f"{factor}: {unmet}", measure_unmet(checks))
     if factor.high:
         status = _run(file, case.seed, {}, 1.1 * factor.high).status
         yield HIGH_END_STOPS.observe(status != "pass", factor)

@@ -41,7 +41,8 @@ LOOSE_LIMITS = {
 def check_verdict(case: Case) -> Iterator[Observation]:
     """Check that `run` decides, and that its PASS holds with other seeds and for longer."""
     status = case.result.status
-    yield DECIDED.observe(status != "inconclusive", describe_unmet(case.result.thresholds))
+    unmet = describe_unmet(case.result.thresholds)
+    yield DECIDED.observe(status != "inconclusive", unmet, size=len(unmet))
     if status != "pass":
         return
     long = run_longer(case.scenario, sum(case.demand.rps_by_workload.values()))

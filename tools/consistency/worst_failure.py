@@ -30,7 +30,7 @@ from netsim.simulation.controlplane.random_streams import SwarmRandomStreams
 from netsim.simulation.run import simulate
 from tools.consistency.case import Case
 from tools.consistency.mixed_swarms import generate_mixed_swarm
-from tools.consistency.registry import Figure, Observation, consistency_check
+from tools.consistency.registry import Figure, Observation, consistency_check, measure_factor
 from tools.consistency.scenarios import Keys
 
 FINDS_WORST = Figure("the first row loses two thirds of what the worst event does", at_least=0.9)
@@ -163,7 +163,9 @@ def compare_with_all_events(
         if summary.availability["users"].value is not None:
             stated_s = (1 - summary.availability["users"].value) * S_PER_YEAR
         true_s = _add_up_downtime_s(document, losses)
-        yield COUNTS_DOWNTIME.observe(3 * stated_s >= 2 * true_s, f"{stated_s:.0f} of {true_s:.0f}")
+        detail = f"{stated_s:.0f} of {true_s:.0f}"
+        factor = measure_factor(stated_s, true_s)
+        yield COUNTS_DOWNTIME.observe(3 * stated_s >= 2 * true_s, detail, factor)
 
 
 def _add_up_downtime_s(document: Keys, losses: dict[Event, Loss]) -> float:

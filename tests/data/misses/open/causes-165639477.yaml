@@ -3,6 +3,9 @@
 # why:
 #   the first cause names the defect's kind and place: 'link_down: Expected(code=''link_down'', places=[''shop-db-host-1'']), got [''no_backend at shop-db 100%'', ''no_backend at shop-db 100%'']'
 #   two planted defects are both listed: 'link_down and small_pool: no [Expected(code=''link_down'', places=[''shop-db-host-1''])] in client_pool at blog-web 92%, no_backend at shop-db 8%'
+# size:
+#   the first cause names the defect's kind and place: 1.0
+#   two planted defects are both listed: 1.0
 # inputs:
 #   defects:
 #   - kind: link_down

@@ -2,6 +2,8 @@
 # seed: 165639437
 # why:
 #   a row has the outcome of the explicit event: 'update api recovered: ExplicitResult(outcome=''unaffected'', is_ongoing=False, errors_for_s=[4.2, 1.9, 2.7, 2.5, 2.5], failed_requests=[0.0, 0.0, 0.0, 0.0, 0.0]) None'
+# size:
+#   a row has the outcome of the explicit event: 1.0
 netsim: 1
 name: generated-165639437
 duration: 60s

@@ -4,6 +4,10 @@
 #   a row has the outcome of the explicit event: An update fails a request in the run of its row, and none in the three explicit runs.
 #   the intervals of a row and of the explicit event overlap: The same.
 #   the worst row is the worst crash, or as bad: The crash of the only manager fails fewer requests than the worst row, but the swarm does not recover.
+# size:
+#   a row has the outcome of the explicit event: 1.0
+#   the intervals of a row and of the explicit event overlap: 1.0
+#   the worst row is the worst crash, or as bad: 1.0
 netsim: 1
 name: generated-213694733
 duration: 30s

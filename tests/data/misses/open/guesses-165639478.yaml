@@ -2,6 +2,8 @@
 # seed: 165639478
 # why:
 #   the risks do not depend on netsim's guesses: '{''loads'': [''15/s''], ''cpu_times'': [''web=10ms'']}: [{(''job-loss'', ''worker''), (''relative-bind-mount'', ''rabbitmq1''), (''pinned-data'', ''rabbitmq1''), (''update-downtime'', ''etcd1''), (''local-data'', ''etcd1''), (''update-downtime'', ''rabbitmq1''), (''pinned-service'', ''rabbitmq1''), (''unreplicated-data'', ''etcd1'')}, {('''
+# size:
+#   the risks do not depend on netsim's guesses: 1.0
 # inputs:
 #   files:
 #     proxy-default.vcl: |

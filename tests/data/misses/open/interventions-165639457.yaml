@@ -2,6 +2,8 @@
 # seed: 165639457
 # why:
 #   without a cause, the failures fall by half of its share: 'exhaust-cpu: cpu at worker-2 33%, 410 -> 415 failures'
+# size:
+#   without a cause, the failures fall by half of its share: 1.02
 netsim: 1
 seed: 165639457
 duration: 20s

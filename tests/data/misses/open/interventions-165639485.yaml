@@ -2,6 +2,8 @@
 # seed: 165639485
 # why:
 #   without a cause, the failures fall by half of its share: 'exhaust-cpu: cpu at worker-2 100%, 608 -> 605 failures'
+# size:
+#   without a cause, the failures fall by half of its share: 1.0
 netsim: 1
 seed: 165639485
 duration: 20s

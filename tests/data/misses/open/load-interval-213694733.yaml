@@ -2,6 +2,8 @@
 # seed: 213694733
 # why:
 #   run --load passes at the low end of the max load: The p95 is within 5% of its limit, and stays inconclusive.
+# size:
+#   run --load passes at the low end of the max load: 1.0
 netsim: 1
 seed: 213694733
 duration: 20s

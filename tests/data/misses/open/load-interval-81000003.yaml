@@ -2,6 +2,8 @@
 # seed: 81000003
 # why:
 #   run --load passes at the low end of the max load: 'Estimate(value=1.302139424186203, low=1.2302400441574137, high=1.3672463953955132, reason=None): [''*.latency.p95 < 1500ms: inconclusive at 1.29829556847'']'
+# size:
+#   run --load passes at the low end of the max load: 1.0
 netsim: 1
 seed: 81000003
 duration: 20s

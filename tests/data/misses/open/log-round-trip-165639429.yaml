@@ -2,6 +2,8 @@
 # seed: 165639429
 # why:
 #   an import has the logged rates and medians, and passes: Score(rate_error=0.12761463880646629, latency_error=0.006012742364767898, at_logged_load='pass', at_overload='fail')
+# size:
+#   an import has the logged rates and medians, and passes: 0.13
 # inputs:
 #   files:
 #     haproxy.cfg: |

@@ -2,6 +2,8 @@
 # seed: 96111
 # why:
 #   a long run at the low end of the max load passes: One channel sends bursts to one task, and in 1 of 48 runs of 320 s its retries start a collapse. The thresholds pass, but the default check stays inconclusive.
+# size:
+#   a long run at the low end of the max load passes: 1.0
 netsim: 1
 name: generated-96111
 duration: 40s

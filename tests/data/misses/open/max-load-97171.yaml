@@ -2,6 +2,8 @@
 # seed: 97171
 # why:
 #   a long run at the low end of the max load passes: A request fails in some runs only, so that "failed < 1" stays inconclusive.
+# size:
+#   a long run at the low end of the max load passes: 1.0
 netsim: 1
 name: generated-97171
 duration: 60s

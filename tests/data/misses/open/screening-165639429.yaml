@@ -3,6 +3,9 @@
 # why:
 #   a row is within a factor of 1.5, or 150 requests, of a full run: 'update consumer: simulated degraded 607, in full not_recovered 352'
 #   a case that does not recover is not said to: 'update web: simulated recovered 363, in full degraded 9665'
+# size:
+#   a row is within a factor of 1.5, or 150 requests, of a full run: 28.35
+#   a case that does not recover is not said to: 1.0
 netsim: 1
 name: generated-165639429
 duration: 60s
