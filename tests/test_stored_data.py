@@ -43,6 +43,8 @@ TYPE_BY_DOCUMENT = {
     "9767af56/purchase.json": "Plan",
     "9767af56/forecast.json": "Plan",
     "9767af56/options.json": "OptionComparison",
+    "85d13faf/result/result.json": "Result",
+    "85d13faf/purchase.json": "Plan",
 }
 ANSWERS = [file for file, kind in TYPE_BY_DOCUMENT.items() if kind != "Result"]
 
@@ -88,6 +90,23 @@ def test_stored_comparison_knows_the_kind_of_each_metric():
     assert {name: stored[name] for name in shared} == {name: new[name] for name in shared}
 
 
+def test_stored_result_keeps_its_max_load_failure_matrix_and_findings():
+    result = netsim.load_result(STORED / "85d13faf/result")
+
+    rows = result.summary.failure_matrix
+    assert result.summary.capacity.rps.value == pytest.approx(36.2, abs=0.05)
+    assert [each.kind for each in rows] == ["drain", "node", "node", "update"]
+    assert [each.has_recovered for each in rows] == [True, True, False, True]
+    assert {each.verdict_effect for each in result.findings} == {"none"}
+
+
+def test_stored_plan_keeps_its_order():
+    plan = netsim.load_result(STORED / "85d13faf/purchase.json")
+
+    (step,) = plan.purchase.steps
+    assert [(each.quantity, each.machine) for each in step.order] == [(1, "hetzner/cx23")]
+
+
 def test_stored_fix_keeps_its_patch_but_edits_no_file(tmp_path):
     document = json.loads((STORED / "e30f45b6/fix.json").read_text(encoding="utf-8"))
     document["patch"] = "-a\r\n+\tb\r\n"
@@ -128,8 +147,21 @@ def test_answer_keeps_its_keys(name, command, monkeypatch):
         assert list_lost_keys(json.loads(file.read_text(encoding="utf-8")), answer) == [], file
 
 
+def test_check_keeps_its_keys_and_the_effects_of_its_findings(monkeypatch):
+    monkeypatch.chdir(STORED / "85d13faf")
+    stored = json.loads(Path("check.json").read_text(encoding="utf-8"))
+
+    answer = invoke_json("check stack.yml")
+
+    stored_effects = {(each["code"], each["verdict_effect"]) for each in stored["findings"]}
+    effects = {(each["code"], each["verdict_effect"]) for each in answer["findings"]}
+    assert ("loopback-only", "fails") in stored_effects
+    assert stored_effects <= effects
+    assert list_lost_keys(stored, answer) == []
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("commit", COMMITS)
+@pytest.mark.parametrize("commit", [*COMMITS, "85d13faf"])
 def test_result_gets_a_report(commit, tmp_path):
     result = invoke(f"report '{STORED / commit / 'result'}' -o '{tmp_path}'")
 
@@ -145,6 +177,23 @@ def test_scenario_opens_with_a_host_profile(commit, tmp_path):
     scenario = netsim.load(tmp_path / "scenario.yaml", {"nodes.app.profile": "profile.yaml"})
 
     assert len(build_model(scenario).tasks) == 2
+
+
+def test_scenario_that_extends_another_is_merged_as_in_its_release():
+    """It keeps one key of its base, replaces one and a list, and removes one."""
+    scenario = netsim.load(STORED / "85d13faf/scenario.yaml")
+
+    merged = netsim.load(
+        STORED / "85d13faf/base.yaml",
+        {
+            "services.web.image": None,
+            "services.web.work.cpu": "100ms",
+            "thresholds": ["users.errors < 5%"],
+        },
+    )
+    assert scenario.services["web"].replicas == 2
+    assert scenario.services == merged.services
+    assert scenario.thresholds == merged.thresholds
 
 
 @pytest.mark.parametrize("commit", ["e30f45b6", "9767af56"])
