@@ -122,6 +122,10 @@ SIMPLIFICATIONS = """\
 - External clients connect at the spines, separately for each site. A spine fails in all sites.
 - Routes avoid a failed spine or uplink after `convergence`, and all flows are then hashed again.
   The packets in its queues still arrive.
+- A `silent` spine stays in the routes. TCP on an overlay soon escapes it, because each
+  retransmission gets a new outer port. Other connections hang, and an encrypted overlay or a VPN
+  loses that pair of nodes.
+- A packet crosses two links of a spine, so a fault such as `link: spine-1` hits it twice.
 - With more than two sites, the rate of a WAN link limits only what its site sends.
 - A port that overflows with less than 512 KiB takes small windows packet by packet, and GRO does
   not merge those again. Other ports drop the end of an skb.

@@ -31,6 +31,17 @@ COMMANDS = """\
 Errors and warnings about a command go to standard error.
 Install an extra from the source directory, as in `pip install '.[dask]'`."""
 
+OUTPUT_FILES = """\
+## Output files
+
+- While a command runs, its earlier results are renamed to `NAME.previous`, so that no gate takes
+  them for new ones. They are removed once the new result is complete.
+- If a file that netsim did not write has the name of an output, it is kept as `NAME.bak`.
+- The plain text of `check`, `explain`, `trace` and `schema` is the exception. It replaces other
+  plain text without a backup, as the shell's `>` does.
+- A command refuses to write to a file that is also one of its inputs.
+- A replaced file keeps its permissions, and a symbolic link stays a link."""
+
 METRICS = """\
 # Metrics and default thresholds
 
@@ -115,6 +126,7 @@ def _iter_commands() -> Iterator[str]:
     yield format_table(("Argument or option", "Description", "Commands"), shared_rows)
     yield "## Options before the command"
     yield format_table(("Option", "Description"), map(_describe_param, group.params))
+    yield OUTPUT_FILES
     yield "## Exit codes"
     yield _format_definitions("exit code", "Code (verdict)")
     yield "## Environment variables"

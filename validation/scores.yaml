@@ -14,11 +14,11 @@ hardware:
 kinds:
   network:
     what: Network latency and throughput
-    tolerance: 15% (tails 25%)
+    tolerance: 15%, or 25% for tail latency
     headline: true
   host:
     what: Speed of an uncalibrated host
-    tolerance: 1.5x, or 15% if published
+    tolerance: 1.5x, or 15% of a published figure
     headline: true
   calibrated:
     what: Speed of a calibrated host
@@ -43,12 +43,12 @@ kinds:
     what: Balancing between tasks
     tolerance: 1.5x, or 20% if fitted
   overload:
-    what: Overload
-    tolerance: 1.5x or 5 points
+    what: Behavior under overload
+    tolerance: 1.5x or 5 percentage points
     headline: true
   max-load:
     what: Max load of a measured application
-    tolerance: 15%, or in the range
+    tolerance: 15%, or within the range that netsim gives
     headline: true
   guessed-load:
     what: Max load from assumed CPU times
@@ -113,7 +113,7 @@ scores:
     cases: 20
     blind: true
     tolerance: 15% (tails 25%)
-    largest_miss: A p50 of 24 ms instead of 14
+    largest_miss: A median latency of 24 ms instead of 14 ms
     command: python -m validation.kernel_lab score held-out
     hardware: namespaces
     is_worst_of_kind: true
@@ -215,7 +215,7 @@ scores:
     cases: 4
     blind: true
     tolerance: 15% in each figure
-    largest_miss: Overlays of 2017 are 16x too fast, or 420x if encrypted
+    largest_miss: 16x the overlay throughput that was reported in 2017, and 420x with encryption
     command: python -m validation.published --held-out
     hardware: published
     is_worst_of_kind: true
@@ -338,7 +338,7 @@ scores:
     cases: 112
     blind: false
     tolerance: 1.5x or 5 requests, in all streams
-    largest_miss: No failed request instead of 474. netsim is inconclusive for the three without a failure
+    largest_miss: No failed request instead of 474, for a partition during an update. netsim calls such a run inconclusive
     command: python -m validation.swarm_lab.pairs compare FILE
     hardware: namespaces
     is_worst_of_kind: true
@@ -545,7 +545,7 @@ scores:
     cases: 56
     blind: false
     tolerance: 1.5x
-    largest_miss: A recovery behind Traefik that did not happen
+    largest_miss: netsim predicted that a service behind Traefik recovers, and it did not
     command: python -m validation.overload compare
     hardware: loopback
     is_worst_of_kind: true
@@ -576,7 +576,7 @@ scores:
     cases: 12
     blind: false
     tolerance: 15%
-    largest_miss: From one recording, 73% too low to 145% too high
+    largest_miss: 73% too low to 145% too high, from a single recording of the application
     command: python -m validation.applications.forecasts
     hardware: namespaces
     is_worst_of_kind: true
