@@ -2,8 +2,6 @@
 # seed: 165639450
 # why:
 #   the verdict is not inconclusive: '[''users.recovers: inconclusive at None'', ''services.api.updated: inconclusive at None'']'
-# size:
-#   the verdict is not inconclusive: 2.0
 netsim: 1
 name: generated-165639450
 duration: 30s

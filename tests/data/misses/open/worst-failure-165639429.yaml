@@ -1,10 +1,8 @@
 # check: worst-failure
 # seed: 165639429
 # why:
-#   the downtime is at least two thirds of that of all events: 174 of 642
 #   a lasting outage does not read as recovering: After the loss of a zone, the long run still fails at its first look, and recovers only later.
 # size:
-#   the downtime is at least two thirds of that of all events: 3.69
 #   a lasting outage does not read as recovering: 1.0
 netsim: 1
 seed: 165639429

@@ -2,8 +2,6 @@
 # seed: 310072
 # why:
 #   run --load passes at the low end of the max load: In a third of the deployments, both pooled connections lead to one task, which the one run of that draw can pass by chance.
-# size:
-#   run --load passes at the low end of the max load: 2.0
 netsim: 1
 name: generated-310072
 duration: 60s
