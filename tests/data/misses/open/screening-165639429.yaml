@@ -1,10 +1,10 @@
 # check: screening
 # seed: 165639429
 # why:
-#   a row is within a factor of 1.5, or 150 requests, of a full run: 'update consumer: simulated degraded 607, in full not_recovered 352'
-#   a case that does not recover is not said to: 'update web: simulated recovered 363, in full degraded 9665'
+#   a row is within a factor of 1.5, or 150 requests, of a full run: 'drain all: simulated not_recovered 4540, in full not_recovered 9246'
+#   a case that does not recover is not said to: 'update api: simulated recovered 274, in full not_recovered 6402'
 # size:
-#   a row is within a factor of 1.5, or 150 requests, of a full run: 28.35
+#   a row is within a factor of 1.5, or 150 requests, of a full run: 25.44
 #   a case that does not recover is not said to: 1.0
 netsim: 1
 name: generated-165639429
