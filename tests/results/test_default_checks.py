@@ -667,24 +667,21 @@ def test_finding_on_the_request_path_prevents_a_pass(
     assert list_unmet(make_busy_run(), services="{web: {ports: ['80:80']}, idle: {}}") == unmet
 
 
-REPLACED_WEB = {"serving_tasks": {"web": [(-1, 1), (20, 0), (25, 1)]}}
+REPLACED_WEB = {
+    "serving_tasks": {"web": [(-1, 1), (20, 0), (25, 1)]},
+    "endpoints": {
+        "web": EndpointRecord(0, {}, dict.fromkeys(["web.1", "web.2"], TaskRecord(0, 0, None, 0)))
+    },
+}
 
 
 @pytest.mark.parametrize(
-    ("storage", "order", "node", "overlaps"),
-    [
-        ("local", "stop-first", "node-1", []),
-        ("local", "stop-first", "node-2", [False]),
-        ("local", "start-first", "node-1", [True]),
-        ("none", "start-first", "node-2", []),
-    ],
+    ("storage", "node", "statuses"),
+    [("local", "node-1", []), ("local", "node-2", ["fail"]), ("none", "node-2", [])],
 )
-def test_store_must_neither_move_nor_get_a_second_writer(
-    storage: str, order: str, node: str, overlaps: list[bool]
-) -> None:
-    web = f"ports: ['80:80'], storage: {storage}, update_config: {{order: {order}}}"
+def test_store_must_not_move(storage: str, node: str, statuses: list[str]) -> None:
     sections = {
-        "services": f"{{web: {{{web}}}}}",
+        "services": f"{{web: {{ports: ['80:80'], storage: {storage}}}}}",
         "operations": "[{at: 20s, update: {web: {image: next}}}]",
     }
     spec = make_model(**sections).scenario.services["web"]
@@ -692,8 +689,7 @@ def test_store_must_neither_move_nor_get_a_second_writer(
 
     checks = list(judge_data(make_metrics(run, **sections)))
 
-    assert [each.reason.params["overlaps"] for each in checks] == overlaps
-    assert all(each.status == "fail" for each in checks)
+    assert [each.status for each in checks] == statuses
 
 
 @pytest.mark.parametrize(("utilization", "is_open"), [(0.44, False), (0.46, True)])

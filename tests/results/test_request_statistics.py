@@ -274,7 +274,7 @@ def test_chart_has_eight_bins_for_each_doubling() -> None:
     )
 
 
-def test_time_series_averages_rates_over_the_runs() -> None:
+def test_time_series_averages_rates_over_the_runs_by_the_start_of_the_requests() -> None:
     users = make_requests(
         Sent(0, 1, 8, latency_s=1),
         Sent(0, 1, 2, latency_s=0.1),
@@ -285,9 +285,9 @@ def test_time_series_averages_rates_over_the_runs() -> None:
 
     first, last = compute_timeseries([run, run])
 
-    assert first[:5] == (0, "users", 10, 2, 0)
+    assert first[:5] == (0, "users", 10, 10, 0)
     assert first[5:] == pytest.approx((1, 1), rel=0.01)
-    assert last == (1, "users", 8, 16, 8, None, None)
+    assert last == (1, "users", 8, 0, 8, None, None)
 
 
 def test_transfer_lasts_until_its_last_flow_ends() -> None:

@@ -100,6 +100,7 @@ class CauseCode(StrEnum):
     SINGLE_REPLICA = auto()
     TASK_STOPPED = auto()
     GRACE_PERIOD = auto()
+    DAEMON_STOP = auto()
     UNDETECTED_NODE = auto()
     STALE_BACKENDS = auto()
     DEAD_CONNECTION = auto()
@@ -129,6 +130,7 @@ class CauseCode(StrEnum):
     MEMBER_LOST = auto()
     NO_PRIMARY = auto()
     DATA_LOST = auto()
+    TWO_COPIES = auto()
 
     # Jobs and sessions.
     JOBS_LOST = auto()

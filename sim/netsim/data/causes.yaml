@@ -98,7 +98,8 @@ rejoin_failed: {traits: [proportional], reason: no_change.by_hand}
 permanent_fault: {traits: [proportional, lasting], reason: no_change.permanent_fault}
 run_ended: {reason: no_change.run_ended}
 no_network: {proposals: [attach_network]}
-two_copies: {proposals: [stop_first], findings: [update-overlap]}
+two_copies: {traits: [tasks_run], proposals: [stop_first], reason: no_change.two_copies, outcome: data_lost,
+  findings: [update-overlap, slow-stop]}
 # A threshold on the time to recover is missed, or the recovery outlasts the run.
 slow_recovery: {proposals: [usual_heartbeat, usual_restart_delay, usual_grace_period, update_delay, start_interval,
   faster_balancer_check, faster_vrrp, heartbeat]}
@@ -110,6 +111,7 @@ single_replica: {traits: [proportional], proposals: [start_first, one_at_a_time,
 task_stopped: {traits: [proportional], proposals: [detect_close, serve_after_sigterm, graceful_shutdown, one_at_a_time,
   faster_balancer_check, proxy_retries, call_retries, routing_mesh, retries]}
 grace_period: {traits: [proportional], proposals: [grace_period]}
+daemon_stop: {traits: [proportional], reason: no_change.daemon_stop}
 undetected_node: {traits: [proportional, holds_workers], proposals: [usual_heartbeat, faster_active_check, proxy_retries,
   active_check, usual_polling, balancer_check, faster_balancer_check, faster_vrrp, balancer_algorithm, entry_nodes,
   call_retries, retries], reason: no_change.undetected}

@@ -54,9 +54,9 @@ changes:
   change.start_period: {}
   change.wait_for_needs: {manual: application}
   change.tolerant_check: {side_effects: [change.slower_detection]}
-  change.grace_period: {side_effects: [change.slower_update]}
-  change.serve_after_sigterm: {side_effects: [change.delay_sigterm], manual: application}
-  change.graceful_shutdown: {manual: application}
+  change.grace_period: {side_effects: [change.slower_update, change.next_deployment]}
+  change.serve_after_sigterm: {side_effects: [change.delay_sigterm, change.next_deployment], manual: application}
+  change.graceful_shutdown: {side_effects: [change.next_deployment], manual: application}
 
   # Networks
   change.host_mode: {side_effects: [change.host_mode_needs_task]}

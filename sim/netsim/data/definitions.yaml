@@ -190,7 +190,10 @@ cause:
     fix: Keep serving after SIGTERM, or retry.
   grace_period:
     meaning: A task was killed while it still had requests.
-    fix: Increase `stop_grace_period`.
+    fix: Increase `stop_grace_period`, which helps from the next deployment on.
+  daemon_stop:
+    meaning: A stopping dockerd killed a task after 10 s, whatever its `stop_grace_period` is.
+    fix: Drain the node first.
   undetected_node:
     meaning: >-
       A dead node receives requests until gossip or the external load balancer removes it, or over connections that stay
@@ -277,6 +280,9 @@ cause:
   data_lost:
     meaning: A data store restarted without its data.
     fix: Give it a volume, and keep it on the node that has the volume.
+  two_copies:
+    meaning: The new task of a data store started while the old one was running.
+    fix: Update it with `stop-first`, and let it stop within 60 s.
   jobs_lost:
     meaning: A consumer or the broker exited with jobs that never run again.
     fix: Acknowledge each job after it has run.
@@ -330,7 +336,7 @@ outcome:
 
 result of a row:
   data_lost:
-    meaning: A data store restarts without its data, or runs twice in a start-first update.
+    meaning: A data store restarts without its data, or runs twice at once.
     shown_as: [loses data]
     fix: Give it a volume, keep it on that node, and update it with `stop-first`.
   no_recovery:
@@ -702,7 +708,7 @@ default threshold:
     applies_to: Swarms in which one is clearly worse than the typical one.
   services.SERVICE.data:
     meaning: >-
-      No data store restarts without its data, or runs twice in a start-first update. The same fails every threshold on
+      No data store restarts without its data, or runs twice at once. The same fails every threshold on
       the failure matrix, the availability or the redundancy that covers the event, unless it accepts that service.
     applies_to: Data stores with local data, in scenarios with faults or operations.
   nodes.GROUP.cpu_credits:

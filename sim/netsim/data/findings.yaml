@@ -279,6 +279,13 @@ stack:
     harm: data_loss
     why: A start-first update starts the new task while the old one runs. Two data stores then share one volume or diverge, and two schedulers start each job twice.
     fix: Set update_config.order to stop-first.
+  slow-stop:
+    title: Slow stop can run two copies
+    verdict_effect: none
+    short: "If {} needs over 60 s to stop, an update or a drain runs it twice at once"
+    harm: brief_outage
+    why: Even with stop-first, Swarm waits only 60 s for the old task, and then starts the new one. Two data stores then share one volume, and two schedulers start each job twice.
+    fix: If it can need that long, scale it to 0 before an update or a drain, and wait until its container is gone.
   update-needs-node:
     title: Start-first update can hang
     verdict_effect: none

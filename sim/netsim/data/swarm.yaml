@@ -50,7 +50,7 @@ boot_s: {value: 30, unit: s, source: "typical time from powering on a virtual ma
 daemon_start_work_s: {value: 0.2, unit: core s, source: "on a guest of the swarm lab, which has a tenth of the reference speed, dockerd 28.5.2 signaled its leftover containers about 2 s after its start (one trial)", confidence: low}
 daemon_join_work_s: {value: 0.6, unit: core s, source: "on the same guest, the node was Ready and served its routing mesh 5 to 8 s after that (three trials)", confidence: low}
 freeze_cpu_fraction: {value: 0.01, unit: fraction of CPU, source: "assumed: a virtual machine with this little CPU freezes, because its virtual CPUs wait for each other. dockerd 20.10.24 alone kept sending heartbeats for 40 s with 0.0025 cores (a quota of 1 ms per 400 ms)", confidence: low}
-stop_timeout_s: {value: 10, unit: s, source: "Moby daemon/config DefaultStopTimeout, which applies to standalone containers", confidence: high}
+stop_timeout_s: {value: 10, unit: s, source: "Moby daemon/config DefaultStopTimeout, which applies to standalone containers, and to tasks when dockerd stops (moby/moby#36955; measured with Docker 28.5.2)", confidence: high}
 leave_timeout_s: {value: 1, unit: s, source: "Moby networkdb/cluster.go clusterLeave: memberlist.Leave(time.Second)", confidence: high}
 cert_backdate_s: {value: 3600, unit: s, source: "SwarmKit ca/certificates.go CertBackdate", confidence: high}
 cert_renewal_min: {value: 0.5, unit: fraction of the validity, source: "SwarmKit ca/certificates.go CertLowerRotationRange, counted from the backdated start of validity", confidence: high}

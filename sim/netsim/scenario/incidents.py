@@ -5,6 +5,7 @@ Only the commas and equals signs are this module's. The scenario's own parser re
 
 from __future__ import annotations
 
+import math
 import re
 from collections.abc import Sequence
 from dataclasses import replace
@@ -15,13 +16,16 @@ from netsim.scenario.problems import Problem, ScenarioError
 from netsim.scenario.schema.events import OperationSpec
 from netsim.scenario.schema.fault_spec import FaultSpec
 from netsim.scenario.schema.root import Scenario
+from netsim.scenario.time_scales import estimate_response_ps, estimate_transfer_ps
 from netsim.scenario.validation.collector import DriverCheckerFactory
 from netsim.scenario.writing import format_exact_seconds, format_flow_yaml
 from netsim.scenario.yaml_tree import parse_yaml
 
 INCIDENT_VERBS = (*FaultSpec.verbs, *OperationSpec.verbs)
 #: The time before an incident shows the usual service.
-DEFAULT_START = "5s"
+DEFAULT_START_S = 5
+#: About 95% of exponential durations end within this many standard deviations above the mean.
+_SLOW_REQUEST_DEVIATIONS = 2
 #: The events are validated with this duration, because the real one depends on them.
 _LONGEST_RUN_PS = 86_400 * PS_PER_S
 
@@ -43,16 +47,42 @@ def replace_events(
     """
     changed = with_duration(_drop_events(scenario), _LONGEST_RUN_PS)
     problems: list[Problem] = []
+    start = {"at": f"{_choose_start_s(scenario, texts)}s"}
     for text in texts:
         origin = f"--event {text}"
         key: EventListKey = "faults" if get_verb(text) in FaultSpec.verbs else "operations"
         try:
-            changed = add_event(changed, key, _parse_entry(text, origin), origin, driver_checks)
+            entry = start | _parse_entry(text, origin)
+            changed = add_event(changed, key, entry, origin, driver_checks)
         except ScenarioError as error:
             problems += (replace(each, line=0, col=0) for each in error.problems)
     if problems:
         raise ScenarioError(problems)
     return changed
+
+
+def _choose_start_s(scenario: Scenario, texts: Sequence[str]) -> int:
+    """Return the default time of the events, by which the requests in progress are measured ones.
+
+    If any event has a time of its own, the user has counted on the usual one for the others.
+    """
+    has_time = any(get_verb(pair) == "at" for text in texts for pair in _split_pairs(text))
+    times_ps = (
+        estimate_response_ps(scenario, ("load", name), _SLOW_REQUEST_DEVIATIONS)
+        + estimate_transfer_ps(scenario, name)
+        for name, load in scenario.load.items()
+        if load.bulk is None
+    )
+    longest_s = math.ceil(max(times_ps, default=0) / PS_PER_S)
+    is_early_enough = has_time or longest_s <= DEFAULT_START_S
+    return DEFAULT_START_S if is_early_enough else DEFAULT_START_S + longest_s
+
+
+def list_incident_events(scenario: Scenario) -> list[FaultSpec | OperationSpec]:
+    """Return the events of the measured period, without the faults that always hold."""
+    faults = [fault for fault in scenario.faults if not fault.is_standing]
+    events: list[FaultSpec | OperationSpec] = [*faults, *scenario.operations]
+    return [event for event in events if event.at >= 0]
 
 
 def with_duration(scenario: Scenario, duration_ps: int) -> Scenario:
@@ -91,7 +121,7 @@ def _parse_entry(text: str, origin: str) -> dict[str, object]:
             entry[key] = parse_yaml(value, origin, problems).to_python() if value else None
     if problems:
         raise ScenarioError(problems)
-    return {"at": DEFAULT_START} | entry
+    return entry
 
 
 def _split_pairs(text: str) -> list[str]:

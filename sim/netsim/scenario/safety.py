@@ -5,7 +5,9 @@ A simulation shows neither lost data nor repeated jobs, so it would favor change
 
 from __future__ import annotations
 
+from netsim.core.data_files import load_data_table
 from netsim.core.messages import Message, message
+from netsim.core.time_units import PS_PER_S
 from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME
 from netsim.scenario.findings import FINDING_PROXY_CANNOT_START, Finding
 from netsim.scenario.programs import identify_endpoint
@@ -86,13 +88,36 @@ def has_no_volume(scenario: Scenario, name: str) -> bool:
     return ("no-data-volume", name) in get_finding_keys(scenario)
 
 
+@cached_for_any_load
+def list_single_writers(scenario: Scenario) -> list[str]:
+    """Return the data stores whose data is at risk if two of their tasks run at once."""
+    stores = list_stores_with_local_data(scenario)
+    return [
+        name
+        for name, spec in scenario.services.items()
+        if name in stores or spec.storage == "shared"
+        if find_replica_set_of(scenario, name) is None and spec.storage != "replicated"
+        if has_data(scenario, name) and not has_no_volume(scenario, name)
+    ]
+
+
+def get_old_task_wait_ps() -> int:
+    """Return how long Swarm waits for a task to stop before it starts the successor anyway."""
+    wait_s: int = load_data_table("swarm.yaml")["old_task_wait_s"]["value"]
+    return wait_s * PS_PER_S
+
+
 def has_two_writers(scenario: Scenario, name: str) -> bool:
-    """Return whether an update starts a data store's new task while the old one has its data."""
+    """Return whether the settings alone show that an update runs a data store twice.
+
+    A run also notices a task that waits too long for its requests.
+    """
     spec = scenario.services[name]
-    overlaps = spec.update_config.order == "start-first" and not has_no_volume(scenario, name)
-    is_alone = find_replica_set_of(scenario, name) is None and spec.storage != "replicated"
-    is_known = name in list_stores_with_local_data(scenario) or spec.storage == "shared"
-    return overlaps and is_alone and is_known and has_data(scenario, name)
+    stop_ps = spec.stop_grace_period
+    if spec.image.shutdown_time is not None:
+        stop_ps = min(stop_ps, spec.image.shutdown_time)
+    overlaps = spec.update_config.order == "start-first" or stop_ps > get_old_task_wait_ps()
+    return overlaps and name in list_single_writers(scenario)
 
 
 def can_leave_data_behind(scenario: Scenario) -> bool:

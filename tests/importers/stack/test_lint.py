@@ -399,6 +399,16 @@ def test_postgres_18_refuses_the_data_directory_of_older_releases() -> None:
     }
 
 
+def test_store_may_not_take_longer_to_stop_than_swarm_waits() -> None:
+    found = find(
+        "slow-stop",
+        "db: {image: postgres, stop_grace_period: 1m1s}",
+        "quick: {image: postgres, stop_grace_period: 1m}",
+        "web: {image: a, stop_grace_period: 5m}",
+    )
+    assert list(found) == ["db"]
+
+
 def test_store_that_stops_first_does_not_overlap() -> None:
     db = "db: {image: postgres, deploy: {update_config: {order: stop-first}}}"
     assert find("update-overlap", db) == {}

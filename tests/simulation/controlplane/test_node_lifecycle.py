@@ -66,7 +66,9 @@ faults: [{at: 10s, reboot: node-1}]
         ("image: {shutdown_time: 1s}", "on-failure", "not_recovered"),  # exit code 0
         ("image: {shutdown_time: 1s}", "any", "recovered"),
         ("image: {name: web}", "on-failure", "recovered"),  # SIGTERM is ignored: 137
-        ("image: {shutdown_time: 1s}, stop_grace_period: 0s", "on-failure", "recovered"),
+        # dockerd's own 10 s decide whether it is killed.
+        ("image: {shutdown_time: 1s}, stop_grace_period: 0s", "on-failure", "not_recovered"),
+        ("image: {shutdown_time: 20s}, stop_grace_period: 1m", "on-failure", "recovered"),
     ],
 )
 def test_on_failure_policy_does_not_restart_task_that_exits_with_0(

@@ -14,14 +14,13 @@ from netsim.analysis.answer.step import Step
 from netsim.analysis.answer.thresholds import THRESHOLDS
 from netsim.analysis.experiment.budget import Share
 from netsim.analysis.experiment.effort import Effort
-from netsim.analysis.experiment.evidence import Evidence
-from netsim.analysis.experiment.maintenance import (
-    estimate_failover_s,
-    estimate_replacement_s,
-    estimate_start_s,
-    estimate_update_s,
+from netsim.analysis.experiment.experiment import select_held_peaks
+from netsim.analysis.experiment.incident_length import (
+    IncidentWatcher,
+    estimate_incident_times,
+    list_open_events,
 )
-from netsim.analysis.experiment.recovery_watch import PERMANENT_OUTAGE_OBSERVATION_S
+from netsim.analysis.experiment.recovery_watch import RECOVERY_CONFIRMATION_PERIOD_S
 from netsim.analysis.recommend.catalog import explain_lack_of_change
 from netsim.analysis.recommend.change import ScenarioChange
 from netsim.analysis.recommend.event_causes import choose_cause_to_fix, identify_cause
@@ -35,86 +34,58 @@ from netsim.core.time_units import PS_PER_S
 from netsim.network.drivers.validation import NetworkDriverValidator
 from netsim.network.model.entities import Model
 from netsim.results.records.accounts import WORK_KINDS
-from netsim.results.schema.failovers import FailoverMetrics
 from netsim.results.schema.summary import Problem, UntriedChange
-from netsim.scenario.incidents import replace_events, with_duration
+from netsim.scenario.incidents import list_incident_events, replace_events, with_duration
 from netsim.scenario.problems import Problem as InputProblem
 from netsim.scenario.problems import ScenarioError
-from netsim.scenario.schema.events import OperationSpec, apply_service_update
-from netsim.scenario.schema.fault_spec import FaultSpec
 from netsim.scenario.schema.root import Scenario
 
-#: Clients are observed for this long once the swarm should have settled. That covers the usual
-#: timers of their libraries, and the time that shows that they are served as before.
-AFTERMATH_S = 25
-#: Runs that end during the recovery are doubled at most this often.
-MAX_DOUBLINGS = 2
 #: The share of the budget after which no further change is started. A user is waiting.
 BUDGET_SHARE = 0.6
 
 
 def replay_incident(model: Model, texts: Sequence[str]) -> Scenario:
-    """Return the scenario with the events of `--event`, and a duration that should cover them.
+    """Return the scenario with the events of `--event`.
 
-    `--set duration=` takes precedence.
+    Unless `--set` gives its duration, that is only the expected one until `RUN_LENGTH` has run.
 
     Raises:
         ScenarioError: An event is invalid.
     """
     original = model.scenario
     scenario = replace_events(original, texts, NetworkDriverValidator)
-    events: list[FaultSpec | OperationSpec] = [*scenario.faults, *scenario.operations]
-    if not _is_duration_given(original):
-        end_s = max(x.at / PS_PER_S + _estimate_length_s(model, x) for x in events)
-        return with_duration(scenario, math.ceil(max(0, end_s) + AFTERMATH_S) * PS_PER_S)
-    if any(event.at >= original.duration for event in events):
+    if _needs_duration(scenario):
+        times = estimate_incident_times(replace(model, scenario=scenario))
+        end_s = math.ceil(times.start_s + times.expected_s) + RECOVERY_CONFIRMATION_PERIOD_S
+        return with_duration(scenario, end_s * PS_PER_S)
+    if any(event.at >= original.duration for event in list_incident_events(scenario)):
         text = "the run would end before an event"
         help = "remove the option, and netsim chooses the duration"
         raise ScenarioError([InputProblem("--set duration", 0, 0, "OUT_OF_RANGE", "", text, help)])
     return with_duration(scenario, original.duration)
 
 
-def _is_duration_given(scenario: Scenario) -> bool:
-    return "duration" in scenario.overrides.set
+def _needs_duration(scenario: Scenario) -> bool:
+    return "duration" not in scenario.overrides.set and bool(list_incident_events(scenario))
 
 
-def _estimate_length_s(model: Model, event: FaultSpec | OperationSpec) -> float:
-    """Return about how long an event lasts, with the swarm's reaction to it."""
-    scenario = model.scenario
-    specs = scenario.services.values()
-    if isinstance(event, OperationSpec):
-        times_s = [estimate_replacement_s(spec) for spec in specs]
-        for name, update in (event.update or {}).items():
-            updated = apply_service_update(scenario.services[name], update)
-            times_s.append(estimate_update_s(updated, len(model.services.get(name, ()))))
-        return max(times_s, default=0)
-    failovers_s = (estimate_failover_s(scenario, spec, has_leader=False) for spec in specs)
-    failover_s = max(failovers_s, default=0)
-    if event.for_ is None:
-        return failover_s + (0 if event.kind.ends_by_itself else PERMANENT_OUTAGE_OBSERVATION_S)
-    return max(failover_s, event.for_ / PS_PER_S + max(map(estimate_start_s, specs), default=0))
-
-
-def _is_cut_short(evidence: Evidence) -> bool:
-    """Return whether a run ended during a recovery, or with errors that may be its last ones."""
-    events = evidence.metrics.failovers if evidence.metrics else ()
-    has_ended = all(x.for_ or x.kind.ends_by_itself for x in evidence.scenario.faults)
-    return any(x.outcome is None or (has_ended and _has_fresh_errors(x)) for x in events)
-
-
-def _has_fresh_errors(event: FailoverMetrics) -> bool:
-    return event.outcome == "degraded" and any(each.is_ongoing for each in event.harms)
-
-
-def _lengthen(answer: Answer) -> None:
+def _fit_duration(answer: Answer) -> None:
+    """Give the runs the duration of the first one, or of any other that takes longer to recover."""
     runner = answer.runner
-    for _ in range(MAX_DOUBLINGS):
-        evidence = runner.decide(answer.base)  # The verdict starts with the same run.
-        is_affordable = runner.measure_work_s(evidence) <= answer.effort.experiment_s
-        if not (is_affordable and _is_cut_short(evidence)):
-            return
-        scenario = answer.base.scenario
-        answer.base = replace(answer.base, scenario=with_duration(scenario, 2 * scenario.duration))
+    base = answer.base
+    peak, *_ = select_held_peaks(runner.list_peaks(base))
+    if peak.length is None:  # It cannot be deployed, which the verdict says.
+        return
+    watcher = IncidentWatcher(runner, base, peak.pilot)
+    first = watcher.watch(base.first_run)
+    answer.base = replace(base, scenario=with_duration(base.scenario, first.duration_ps))
+
+    # The verdict has the same runs, unless one of them needs more time.
+    records = runner.decide(answer.base, answer.rule._replace(may_extend=False)).records
+    lasting = list_open_events(first)
+    slower = [each.replication for each in records if list_open_events(each) - lasting]
+    duration_ps = max(each.duration_ps for each in (first, *runner.map(watcher.watch, slower)))
+    answer.base = replace(base, scenario=with_duration(base.scenario, duration_ps))
 
 
 def _find_worst_harm(answer: Answer) -> tuple[int, Cause] | None:
@@ -178,9 +149,9 @@ def _recommend(answer: Answer) -> None:
 RUN_LENGTH = Step(
     name="thresholds",
     share=Share.VERDICT,
-    is_needed=lambda answer: not _is_duration_given(answer.base.scenario),
-    estimate_work_s=lambda answer: 0.0,  # The verdict's estimate has its run.
-    run=_lengthen,
+    is_needed=lambda answer: _needs_duration(answer.base.scenario),
+    estimate_work_s=lambda answer: answer.run_size.work_s,
+    run=_fit_duration,
     always_starts=True,
 )
 CHANGES = Step(

@@ -221,6 +221,7 @@ class RunStore:
             workloads=page(PagedMapping(record.workloads)),
             endpoints=page(PagedMapping(record.endpoints)),
             accounts=page(PagedMapping(record.accounts)),
+            calls=page(PagedMapping(record.calls)),
             timeline=page(PagedSequence(record.timeline)),
             connections=page(PagedMapping(record.connections)),
             failures=page(PagedSequence(record.failures)),

@@ -15,11 +15,10 @@ from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.observation import CaseRun
 from netsim.analysis.failures.bounds import BOUND_CAUSES
 from netsim.analysis.failures.screening import Prediction, Screener
-from netsim.core.cause import CauseCode
 from netsim.core.grouping import sum_by_key
 from netsim.core.time_units import PS_PER_S
-from netsim.network.linux.tcp import load_tcp_constants
 from netsim.results.impact.harm import Harm
+from netsim.results.impact.outcome import find_end_by_timers_s
 from netsim.results.impact.recovery import RECOVERY_CHECK_WINDOW_PS
 from netsim.results.schema.causes import PlaceHarm
 from netsim.results.schema.failure_matrix import LOSS_HORIZON_S, STANDARD_FAULT_S, FailureImpact
@@ -56,13 +55,10 @@ class CaseEvidence(Protocol):
 
 
 def find_end_of_hang_s(series: CaseEvidence) -> float | None:
-    """Return when TCP ends the failures that remain, if they all come from dead connections."""
-    harms = (harm for run in series.figure_runs for harm in run.impact.harms.values())
-    causes = (x.problem.cause for x in harms if x.problem and x.is_ongoing)
-    codes = {cause.code for cause in causes if cause}
-    if series.prediction.is_ongoing or codes != {CauseCode.DEAD_CONNECTION}:
+    """Return when timers end the failures that remain, if that is known of them all."""
+    if series.prediction.is_ongoing:
         return None
-    return load_tcp_constants().give_up_ps / PS_PER_S
+    return find_end_by_timers_s(run.impact for run in series.figure_runs)
 
 
 def project_failures(series: CaseEvidence, row: FailureImpact) -> FailureImpact:

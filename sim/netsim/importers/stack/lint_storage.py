@@ -10,6 +10,8 @@ from collections.abc import Iterator
 from netsim.core.grouping import group_by_key
 from netsim.core.harm_levels import HarmLevel
 from netsim.core.messages import Message, message
+from netsim.core.time_units import PS_PER_S
+from netsim.core.units import parse_duration
 from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
 from netsim.importers.stack.conventions import (
     find_data_directory,
@@ -25,6 +27,7 @@ from netsim.importers.stack.programs import (
     infer_service_role,
     read_service_options,
 )
+from netsim.importers.stack.scalars import convert_duration, is_duration
 from netsim.importers.stack.service import (
     StackService,
     VolumeMount,
@@ -46,6 +49,7 @@ from netsim.scenario.programs import (
     find_well_known_image_name,
     parse_image_version,
 )
+from netsim.scenario.safety import get_old_task_wait_ps
 
 DOCKER_SOCKET_PATH = "/var/run/docker.sock"
 #: Options with which a program joins a cluster, such as Consul's `-retry-join`.
@@ -185,11 +189,14 @@ def _may_move_data(service: StackService, variable: str | None) -> bool:
 
 
 def find_overlapping_updates(stack: Stack) -> Iterator[Finding]:
-    """Warn about `start-first` updates of data stores and schedulers, which must not run twice."""
+    """Warn about updates that run two copies of a data store or a scheduler."""
     for name, service in stack.services.items():
         order = service.get_yaml_node_at_path("deploy", "update_config", "order")
+        grace = service.get_yaml_node_at_path("stop_grace_period")
         program = identify_service(service)
-        if order and order.value == "start-first" and (program.is_stateful or program.is_singleton):
+        if not (program.is_stateful or program.is_singleton):
+            continue
+        if order and order.value == "start-first":
             detail = message(
                 "stack.update_overlap",
                 service=name,
@@ -197,6 +204,11 @@ def find_overlapping_updates(stack: Stack) -> Iterator[Finding]:
                 is_on_volume=any(map(is_data_mount, service.mounts)),
             )
             yield make_finding("update-overlap", order, detail)
+        elif grace and is_duration(str(grace.value)):
+            grace_ps = parse_duration(convert_duration(str(grace.value)))
+            if grace_ps > get_old_task_wait_ps():
+                detail = message("stack.slow_stop", service=name, grace_s=grace_ps / PS_PER_S)
+                yield make_finding("slow-stop", grace, detail)
 
 
 def find_shared_local_volumes(stack: Stack) -> Iterator[Finding]:

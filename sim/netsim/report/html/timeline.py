@@ -74,16 +74,17 @@ def lay_out_timeline(
     run = get_timeline(event)
     errors = run.errors_by_cause
     stacked = np.cumsum(errors.failed_per_s, axis=0) if errors else np.zeros((1, 0))
-    step_s = errors.step_s if errors else 0
+    start_s, step_s = (errors.start_s, errors.step_s) if errors else (0, 0)
     last_s = max(
-        step_s * len(np.trim_zeros(stacked[-1], "b")),
+        start_s + step_s * len(np.trim_zeros(stacked[-1], "b")),
         *(phase.end_s for phase in run.phases),
         *run.milestones_s.values(),
         1,
     )
     time = _choose_time_axis(event, at_s, end_s or at_s + _find_end_s(event, last_s))
+    time = time._replace(start=min(time.start, at_s + start_s))
     rate = build_axis(1.1 * float(stacked.max(initial=0)) or 1, _MAX_RATE_INTERVALS)
-    edges = [time.place(at_s + step * step_s) for step in range(stacked.shape[1] + 1)]
+    edges = [time.place(at_s + start_s + step * step_s) for step in range(stacked.shape[1] + 1)]
     paths = [_trace_steps(edges, [*map(rate.place, rates)]) for rates in stacked.tolist()]
     areas = _list_areas(run, paths) if errors else []
     lanes = list(_list_phase_lanes(run, time, at_s))

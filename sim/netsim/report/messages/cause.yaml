@@ -98,6 +98,19 @@ unfinished_work: >-
 kept_connections: >-
   the process waits for its clients to close their keep-alive connections, and is killed after
   {{ grace_period_s | duration }} (close them on the stop signal)
+old_grace_period: >-
+  the process is killed after its old {{ grace_period_s | duration }} (the longer stop_grace_period helps only from
+  the next deployment on)
+daemon_stop: >-
+  a stopping dockerd kills the process after {{ timeout_s | duration }}, whatever its stop_grace_period is
+  (drain the node first)
+two_copies: >-
+  two copies of {{ service }} ran at once for {{ duration_s | duration }}, which can corrupt or split its data, because
+  {{ reason }}
+memory_of_two_copies: "the old and the new task of {{ service }} run at once ({{ reason }}), and {{ shortage }}"
+starts_first: its update order is start-first
+slow_stop: Swarm waits only {{ wait_s | duration }} for the old task to stop
+replaced_unreachable: Swarm replaced a task that it could not reach
 memory_limit: >-
   the process uses {{ used_bytes | bytes }}{{ ' under load' if under_load }}, which exceeds its
   memory limit of {{ limit_bytes | bytes }} (exit code 137)
@@ -166,6 +179,7 @@ no_primary: >-
 data_lost: >-
   replica set "{{ replica_set }}" loses its data: {{ task }} was back in time to stay the primary, but
   {% if has_moved %}on another node{% else %}without a volume{% endif %}, and the replicas copied its empty data set
+run_ended_in_boot: the run ended while {{ node }} was on its way back (increase duration)
 run_ended_in_election: the run ended before replica set "{{ replica_set }}" had a new primary
 member_lost: >-
   replica set "{{ replica_set }}" stays one member short: {{ cause }}

@@ -253,6 +253,7 @@ any_node: "{{ service }} can then start on other nodes, whose loss would interru
 vip_per_connection: >-
   Docker then balances connections instead of requests, which can lower the max load. Sticky sessions no longer work.
 update_gap: Each task of {{ service }} then stops before its successor starts, so requests can fail meanwhile.
+next_deployment: The tasks that run now still stop as before, so this helps only from the deployment after it.
 slower_update: Updates of {{ service }} can take longer.
 delay_sigterm: >-
   Wait that long in the SIGTERM handler or the entrypoint before shutting down, and set

@@ -32,7 +32,7 @@ feasible: the swarm can be deployed and has the resources for its load
 # Why they are not met.
 loses_work: '{{ "requests, calls or jobs fail" if count else "the swarm does not recover" }}'
 loses_data: >-
-  {% if overlaps %}with start-first, two copies of {{ service }} run at once, which can corrupt or split its data
+  {% if overlaps %}two copies of {{ service }} run at once, which can corrupt or split its data
   {%- else %}{{ service }} restarts without its data{% endif %}
 rests_on_guess: >-
   that depends on the guess that {{ conditions | listed }}; state yours with {{ options | listed(limit=2) }}

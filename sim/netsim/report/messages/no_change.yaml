@@ -24,6 +24,12 @@ run_ended: The run ended before the recovery. Increase "duration".
 members: "{{ where }} needs enough members on other nodes. netsim does not move members, because they store data."
 data_lost: >-
   Give the members of {{ where }} a volume and persistence, or a restart delay that is longer than the failover.
+two_copies: >-
+  Swarm starts a new task of {{ where }} even if the old one has not stopped. Before an update or a drain, scale it to 0
+  and wait until its container is gone. On shared storage, it also needs a lock that works across nodes.
+daemon_stop: >-
+  No setting of {{ where }} gives it more time when dockerd stops. First run `docker node update --availability drain`
+  for the node, and wait until its containers are gone.
 stalled_consumer: Give {{ where }} a heartbeat or a socket timeout for its broker. That depends on its library.
 sessions_down: No client setting helps while the service behind {{ where }} is down.
 minor: Less than one second of traffic is lost, so netsim did not look for a change.

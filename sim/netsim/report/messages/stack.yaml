@@ -116,6 +116,8 @@ update_overlap: >-
   {% if is_data_store and is_on_volume %}On one node they write to the same volume, and on two they hold different data.
   {%- elif is_data_store %}They hold different data.
   {%- else %}Both start the jobs that are due.{% endif %}
+slow_stop: >-
+  {{ service }} may take {{ grace_s | duration }} to stop, but Swarm starts its new task after 60 s.
 traefik_unread_labels: >-
   {{ service }} uses Traefik's docker provider, which does not read deploy.labels, so
   {{ routed | listed(limit=3) }} {{ "gets" if routed | length == 1 else "get" }} no route from them.

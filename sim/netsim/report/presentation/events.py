@@ -232,6 +232,10 @@ def _describe_event(result: ResultData, event: FailoverMetrics) -> EventRow:
         text = LATE_JOBS_TEXT
     if event.outcome == "degraded" and any(each.is_ongoing for each in event.harms):
         text = "errors continue"
+    if event.outcome_cause and event.outcome_cause.code == CauseCode.TWO_COPIES:
+        text = "risks its data"
+    if event.ends_within_s:
+        text = f"errors end within {format_seconds(event.ends_within_s)}"
     if event.outcome == "degraded" and event.rolled_back:
         text = "rolled back, all replicas running"
     if event.outcome == "degraded" and event.jobs and event.jobs.lost:

@@ -160,7 +160,7 @@ def describe_lost_data(row: FailureImpact) -> str:
     names = join_with_conjunction(row.lost_data, limit=MAX_NODES_NAMED)
     effect = "restart without their data" if row.lost_data[1:] else "restarts without its data"
     if row.has_two_writers:
-        effect = "runs twice at once (start-first), which can corrupt or split its data"
+        effect = "runs twice at once, which can corrupt or split its data"
     condition = format_failure_condition(row)
     return (
         f"{condition} and there is another, {names} {effect}"
@@ -433,7 +433,8 @@ def describe_outcome(row: FailureImpact) -> tuple[str, Tone]:
     if row.result == Outcome.DEGRADED and has_late_jobs(row):
         return LATE_JOBS_TEXT, tone
     if row.is_ongoing and row.ends_within_s:
-        return "hangs on dead connections", tone
+        is_dead = any(each.code == "dead_connection" for each in row.causes)
+        return "hangs on dead connections" if is_dead else "recovers late", tone
     if row.method == "screened":
         text = _TEXT_WITHOUT_RUN.get(row.result, text)
     missed = [check for check in row.thresholds if is_missed(check)]

@@ -72,7 +72,9 @@ def describe_data_loss_hint(result: ResultData) -> str:
     steps = []
     if overlapping:
         names = join_with_conjunction(overlapping, limit=3)
-        steps.append(f"set update_config.order of {names} to stop-first")
+        steps.append(
+            f"let {names} stop before it starts again (stop-first, and a stop within 60 s)"
+        )
     if stores:
         names = join_with_conjunction(stores, limit=3)
         ways = "use a named volume on a pinned node, shared storage or replication"

@@ -26,7 +26,7 @@ from netsim.report.presentation.events import (
 from netsim.report.presentation.failure_matrix import describe_worst_case
 from netsim.report.presentation.findings import list_risks
 from netsim.report.presentation.parts import INCOMPLETE, describe_missing_parts
-from netsim.report.presentation.phrases import join_range, to_sentence
+from netsim.report.presentation.phrases import format_seconds, join_range, to_sentence
 from netsim.report.presentation.unknowns import name_assumed
 from netsim.report.presentation.view import Tone, Verdict
 from netsim.results.figures.workloads import measure_request_rates
@@ -333,7 +333,10 @@ def _iter_run_problem_sentences(result: ResultData) -> Iterator[str]:
     if any(each.kind == "upstreams" for each in result.thresholds):
         yield "The figures leave out the services behind a proxy."
     for event in result.failovers:
-        if event.outcome == "not_recovered":
+        if event.ends_within_s:
+            name = refer_to_event(result, event)
+            yield f"After {name}, requests fail for up to {format_seconds(event.ends_within_s)}."
+        elif event.outcome == "not_recovered":
             yield f"The swarm did not recover from {refer_to_event(result, event)}."
     if errors := _describe_high_error_rate(result):
         yield errors

@@ -300,10 +300,14 @@ class NetworkMap:
 
     def measure_group(self, group: str) -> tuple[float, float] | None:
         """Return the mean CPU utilization and tasks of a group's nodes, if it has several."""
-        nodes = [each for each in self.nodes.values() if each.host.group == group]
+        by_name = {name: each for name, each in self.nodes.items() if each.host.group == group}
+        nodes = by_name.values()
         if len(nodes) < 2:
             return None
-        return fmean(each.host.cpu for each in nodes), fmean(len(each.tasks) for each in nodes)
+        metrics = map(self.result.node_metrics.get, by_name)
+        up_count = sum(each.up_share if each else 1.0 for each in metrics)
+        cpu = sum(each.host.cpu for each in nodes) / up_count if up_count else 0.0
+        return min(1.0, cpu), fmean(len(each.tasks) for each in nodes)
 
     def find_hottest_node(self) -> MapNode:
         """Return the node with the highest CPU utilization in the run that is shown."""

@@ -73,7 +73,7 @@ def list_losses(
     unknown = Cause(
         code=CauseCode.UNEXPLAINED, where=workload, message=message("impact.unexplained")
     )
-    recorded = (each for each in record.failures if each.workload == workload)
+    recorded = (each for each in record.failures if each.workload == workload and each.counts)
     for failure in (*recorded, FailedRequests(workload, unknown, None, {}, ())):
         lost = rest
         if failure.counts:
@@ -93,6 +93,18 @@ def list_losses(
     kept = {code: 1 - usual[code] / total for code, total in totals.items()}
     weighed = (each.weigh(kept[each.failure.cause.code]) for each in losses)
     return [each for each in weighed if each.total > 0]
+
+
+def list_warmup_losses(record: RunRecord, workload: str) -> list[Loss]:
+    """Return the requests of the warm-up that failed after an event, in the first bucket."""
+    stats = record.workloads[workload]
+    losses = []
+    for each in record.failures:
+        if each.workload == workload and each.from_warmup:
+            by_bucket = np.zeros(len(stats.started_and_failed_by_outage_bucket))
+            by_bucket[0] = each.from_warmup
+            losses.append(Loss(each, each.from_warmup, by_bucket, stats.outage_bucket_duration_ps))
+    return losses
 
 
 def _list_other_nodes(first: list[Loss], others: Iterable[list[Loss]]) -> list[str]:

@@ -14,14 +14,15 @@ three parts:
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 import numpy as np
 
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.time_units import PS_PER_S
-from netsim.results.impact.causes import Loss, rank_causes
+from netsim.network.linux.tcp import load_tcp_constants
+from netsim.results.impact.causes import MIN_MENTIONED_SHARE, Loss, rank_causes
 from netsim.results.impact.history import History
 from netsim.results.impact.recovery import (
     MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS,
@@ -149,7 +150,8 @@ def _find_remaining_problem(
     if problem.code != CauseCode.UNSERVED:
         return problem
 
-    cause = _find_cause_of_last_failures(recovery, settled_ps, next_ps)
+    causes = _rank_causes_of_last_failures(recovery, settled_ps, next_ps)
+    cause = next(iter(causes), None)
     has_dead_connections = cause is not None and cause.code == CauseCode.DEAD_CONNECTION
     is_severe = problem.is_severe or has_dead_connections or recovery.has_stuck_users(settled_ps)
     # If the swarm never recovers, its clients have been waiting since the event.
@@ -160,7 +162,29 @@ def _find_remaining_problem(
     is_locked_out = cause is not None and cause.code == CauseCode.NO_ENTRY_NODE
     if is_locked_out and problem.persists and next_ps is None:
         is_lasting |= until_ps - settled_ps >= RECOVERY_CHECK_WINDOW_PS
-    return problem._replace(cause=cause, is_final=is_severe and is_lasting)
+    ends_within_s = _find_end_by_timers_s(causes, settled_ps / PS_PER_S - event["at_s"])
+    return problem._replace(
+        cause=cause, is_final=is_severe and is_lasting, ends_within_s=ends_within_s
+    )
+
+
+def _find_end_by_timers_s(causes: Mapping[Cause, Sequence[Loss]], settled_s: float) -> float | None:
+    """Return how long after an event timers end the main causes of its failures, if they all do.
+
+    A caller can have looked up a task just before the swarm settled, `settled_s` after the event.
+    """
+    ends_s = list[float]()
+    for cause, losses in causes.items():
+        if ends_s and (cause.share or 0) < MIN_MENTIONED_SHARE:
+            break
+        timers_ps = [each.failure.timer_ps for each in losses]
+        if cause.code == CauseCode.DEAD_CONNECTION:
+            ends_s.append(load_tcp_constants().give_up_ps / PS_PER_S)
+        elif all(timers_ps):
+            ends_s.append(settled_s + max(timers_ps) / PS_PER_S)
+        else:
+            return None
+    return max(ends_s, default=None)
 
 
 def _has_recovered_by_end_of_run(recovery: Recovery) -> bool:
@@ -172,10 +196,10 @@ def _has_recovered_by_end_of_run(recovery: Recovery) -> bool:
     return recovery.find_problem(settled_ps, record.duration_ps) is None
 
 
-def _find_cause_of_last_failures(
+def _rank_causes_of_last_failures(
     recovery: Recovery, settled_ps: int, next_ps: int | None
-) -> Cause | None:
-    """Return the main known cause in the second half of the time since `settled_ps`.
+) -> dict[Cause, list[Loss]]:
+    """Return the known causes in the second half of the time since `settled_ps`.
 
     At most the last minute is used, so that causes which have ended do not count.
     """
@@ -183,7 +207,5 @@ def _find_cause_of_last_failures(
     midpoint_ps = (settled_ps + until_ps) // 2
     since_ps = max(midpoint_ps, until_ps - MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS)
     _, losses = recovery.measure_failures(since_ps, next_ps)
-    for cause in rank_causes(losses):
-        if cause.code != CauseCode.UNEXPLAINED:
-            return cause
-    return None
+    ranked = rank_causes(losses)
+    return {cause: x for cause, x in ranked.items() if cause.code != CauseCode.UNEXPLAINED}

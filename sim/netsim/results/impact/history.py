@@ -18,7 +18,7 @@ import numpy as np
 from netsim.core.arrays import Float64Array
 from netsim.core.criteria import MAX_ERROR_RATE, MIN_SIGNIFICANT_Z_SCORE
 from netsim.core.time_units import PS_PER_S
-from netsim.results.records.accounts import Account
+from netsim.results.records.accounts import Account, CallHistory
 from netsim.results.records.run_record import (
     LATE_COLUMN,
     NEVER_FINISHED_COLUMN,
@@ -45,8 +45,8 @@ MAX_BUCKETS = 1 << 16
 class History(NamedTuple):
     """The requests, calls or jobs of one place, and those that were not served, over time.
 
-    The arrays have an item for each time bucket, and count requests by their start. Calls and jobs
-    count by their end.
+    The arrays have an item for each time bucket, and count requests and calls by their start.
+    Those from an account count by their end.
 
     Attributes:
         bucket_ps: The length of a bucket: 100 ms, or more in runs longer than 1.8 hours.
@@ -74,6 +74,12 @@ class History(NamedTuple):
             demand=started + unsent,
             unserved=failed + hung + late + unsent,
         )
+
+    @classmethod
+    def from_calls(cls, calls: CallHistory) -> History:
+        """Return the history of the calls to one service."""
+        ended, failed = (each.astype(np.float64) for each in (calls.ended, calls.failed))
+        return cls(calls.bucket_ps, usual_latency_ps=None, demand=ended, unserved=failed)
 
     @classmethod
     def from_account(cls, account: Account, max_in_progress: float = math.inf) -> History:

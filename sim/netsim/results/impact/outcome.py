@@ -86,6 +86,11 @@ class ClientImpact(NamedTuple):
         """The worst reason why a workload, call or queue is still badly served at the end."""
         return _find_worst_problem(self.select(*WORK_KINDS))
 
+    @property
+    def ends_within_s(self) -> float | None:
+        """How long after the event timers end the failures that remain, if that is known."""
+        return find_end_by_timers_s([self])
+
 
 class Circumstances(NamedTuple):
     """What is known about an event apart from its runs.
@@ -167,6 +172,8 @@ def measure_client_impact(
     worse = _downgrade_for_clients(swarm, harms, where, has_collapsed=has_collapsed)
     if worse is None:
         worse = _downgrade_for_interruptions(swarm, interruptions)
+    if swarm.awaited_node and _may_need_node(worse or swarm):
+        worse = _leave_open(swarm)
     if worse is not None:
         return ClientImpact(worse, harms, None, interruptions)
     has_milestone = get_milestone_s(event, "recovered_s") is not None
@@ -175,6 +182,13 @@ def measure_client_impact(
     )
     recovered_s = _measure_recovery_s(event, harms) if is_over else None
     return ClientImpact(swarm, harms, recovered_s, interruptions)
+
+
+def find_end_by_timers_s(runs: Iterable[ClientImpact]) -> float | None:
+    """Return how long after an event timers end all that still fails in its runs, if they do."""
+    problems = (x.problem for run in runs for x in run.harms.values() if x.is_ongoing)
+    ends_s = [each.ends_within_s or 0.0 for each in problems if each and each.cause]
+    return max(ends_s) if ends_s and all(ends_s) else None
 
 
 def find_event_end_ps(record: RunRecord, index: int) -> int:
@@ -256,7 +270,25 @@ def downgrade_for_limit(impact: ClientImpact, exhausted: Bottleneck) -> ClientIm
     return impact._replace(outcome=outcome, recovered_s=None)
 
 
-def _downgrade(swarm: RecoveryOutcome, result: Outcome, cause: Cause | None) -> RecoveryOutcome:
+def _may_need_node(outcome: RecoveryOutcome) -> bool:
+    """Return whether the return of a node could mend a bad outcome. It brings no data back."""
+    return outcome.state in ("degraded", "not_recovered") and not _loses_data(outcome.cause)
+
+
+def _loses_data(cause: Cause | None) -> bool:
+    return cause is not None and get_cause_kind(cause.code).outcome == Outcome.DATA_LOST
+
+
+def _leave_open(swarm: RecoveryOutcome) -> RecoveryOutcome:
+    node = swarm.awaited_node
+    text = message("cause.run_ended_in_boot", node=node)
+    cause = Cause(code=CauseCode.RUN_ENDED, where=node, message=text)
+    return _downgrade(swarm, None, cause)
+
+
+def _downgrade(
+    swarm: RecoveryOutcome, result: Outcome | None, cause: Cause | None
+) -> RecoveryOutcome:
     missed = swarm.missed_milestones | {"recovered_s"}
     return replace(swarm, result=result, cause=cause, missed_milestones=missed)
 
@@ -324,8 +356,8 @@ def classify(runs: Sequence[ClientImpact], known: Circumstances) -> Ending:
     """Decide how an event ends, from the worst of its runs and the state that it leaves."""
     ending = _classify_service(runs, known)
     is_unfinished = ending.result in (Outcome.STUCK, Outcome.ROLLED_BACK)
-    causes = (run.outcome.cause for run in runs if run.outcome.cause)
-    emptied = {each.where for each in causes if each.code == CauseCode.DATA_LOST}
+    causes = (x for run in runs for x in (run.outcome.cause, run.outcome.two_copies) if x)
+    emptied = {each.where for each in causes if _loses_data(each)} - set(known.lost_data)
     lost_data = (*known.lost_data, *sorted(emptied))
     if lost_data and not is_unfinished:
         return ending._replace(result=Outcome.DATA_LOST, lost_data=lost_data)

@@ -24,7 +24,12 @@ from netsim.core.cause import Cause, CauseCode
 from netsim.core.criteria import MAX_ERROR_RATE, MIN_SIGNIFICANT_Z_SCORE
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
-from netsim.results.impact.causes import Loss, find_cause_of_waiting, list_losses
+from netsim.results.impact.causes import (
+    Loss,
+    find_cause_of_waiting,
+    list_losses,
+    list_warmup_losses,
+)
 from netsim.results.impact.history import MIN_STALL_TO_LATENCY_RATIO, History
 from netsim.results.impact.slowdown import is_slow, list_slow_periods_ps, measure_latency_ps
 from netsim.results.records.accounts import BACKGROUND_KINDS, WORK_KINDS, Account
@@ -63,6 +68,8 @@ SEVERE_ERROR_RATE = 0.5
 #: An event has held requests up if they took this much longer than slow ones usually do. That is
 #: more than one lost SYN costs.
 MIN_DELAY_PS = 2 * PS_PER_S
+#: About 95% of exponential durations end within this multiple of their mean.
+MAX_ORDINARY_LATENCY_RATIO = 3
 
 
 class ServicePeriod(NamedTuple):
@@ -103,6 +110,7 @@ class ClientProblem(NamedTuple):
         persists: False if the errors have just ended or the backlog is shrinking.
         cause: The recorded reason for the errors, or what the work of a backlog waits for.
         is_final: Whether it is so severe, and has lasted so long, that no recovery is expected.
+        ends_within_s: If a timer ends the errors: how long after the event it does at the latest.
     """
 
     code: CauseCode
@@ -111,6 +119,7 @@ class ClientProblem(NamedTuple):
     persists: bool = True
     cause: Cause | None = None
     is_final: bool = False
+    ends_within_s: float | None = None
 
     @property
     def is_severe(self) -> bool:
@@ -336,9 +345,14 @@ class WorkloadRecovery(Recovery):
         half_ps = _get_first_event_ps(record) // 2
         history = History.from_record(self.workload)
         self.slow_request_ps = round(MIN_STALL_TO_LATENCY_RATIO * (history.usual_latency_ps or 0))
-        slowest_ps = max(self.slow_request_ps, measure_max_latency_ps(self.workload, half_ps))
-        # At least half of the time before the first event remains to measure the usual service.
-        lead_ps = min(slowest_ps, half_ps)
+        seen_ps = measure_max_latency_ps(self.workload, half_ps)
+        # Half of the time before the first event remains to measure the usual service, unless even
+        # ordinary requests of that half are still in progress at the event.
+        lead_ps = min(max(self.slow_request_ps, seen_ps), half_ps)
+        if record.failovers:
+            mean_ps = history.usual_latency_ps or 0
+            ordinary_ps = round(min(max(mean_ps, seen_ps), MAX_ORDINARY_LATENCY_RATIO * mean_ps))
+            lead_ps = max(lead_ps, min(ordinary_ps, 2 * half_ps))
         super().__init__(record, Place("workload", name), history, lead_ps)
         # A request belongs to the event that ended it, however long before that it was sent.
         early = list_losses(record, name, 0, self.usual_ps) if record.failovers else []
@@ -347,6 +361,8 @@ class WorkloadRecovery(Recovery):
             demand, unserved = history.count_demand_and_unserved(0, self.usual_ps)
             usual_rate = max(0.0, unserved - sum(loss.total for loss in self._cut_off)) / demand
             self.usual = self.usual._replace(unserved=usual_rate * self.usual.demand)
+        warmup = list_warmup_losses(record, name)
+        self._cut_off += [loss for loss in warmup if loss.failure.events or lead_ps > half_ps]
         before = history.select_buckets(0, self.usual_ps)
         self.usual_latency_ps = measure_latency_ps(self.workload, before, is_typical=False)
 

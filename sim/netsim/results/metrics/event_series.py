@@ -14,9 +14,16 @@ from netsim.core.criteria import MAX_ERROR_RATE
 from netsim.core.grouping import group_by_key
 from netsim.core.metrics import LATENCY_QUANTILES
 from netsim.core.time_units import PS_PER_S
+from netsim.results.impact.harm import Harm
 from netsim.results.impact.history import History
 from netsim.results.impact.outcome import measure_client_impact
-from netsim.results.impact.recovery import get_fault_and_next_fault_times_ps
+from netsim.results.impact.recovery import (
+    Recovery,
+    get_fault_and_next_fault_times_ps,
+    get_observation_end_ps,
+    get_swarm_recovery_time_ps,
+    list_recoveries,
+)
 from netsim.results.metrics.calls import map_places_to_callees
 from netsim.results.metrics.one_run import measure_typical_timeline
 from netsim.results.metrics.resources import BOTTLENECK_RESOURCE_KINDS, add_node_cpu_totals
@@ -43,6 +50,7 @@ class _Grid(NamedTuple):
 
     at_ps: int
     edges_ps: Float64Array
+    lead_ps: int = 0  # The event also hits the work that started up to this long before it.
 
     @property
     def step_s(self) -> float:
@@ -57,6 +65,12 @@ class _Grid(NamedTuple):
         """Return the increase of a running total in each step."""
         at_edges: Float64Array = np.interp(self.edges_ps, np.asarray(times_ps), np.asarray(totals))
         return np.diff(at_edges)
+
+    def tally(self, history: History) -> Float64Array:
+        """Return the demand in each step, and in a second row the part that was not served."""
+        times_ps = history.bucket_ps * np.arange(len(history.demand) + 1)
+        totals = (np.append(0, each.cumsum()) for each in (history.demand, history.unserved))
+        return np.array([self.spread(times_ps, each) for each in totals])
 
     def to_series(self, values: Sequence[float | None]) -> Series:
         start_s = float(self.edges_ps[0] - self.at_ps) / PS_PER_S
@@ -103,16 +117,20 @@ def measure_event_series(
     # Runs that end when their outcome is known are shown for as long as the longest of them.
     longest = max(runs, key=lambda run: run.duration_ps)
     end_ps = min(next_ps or longest.duration_ps, longest.duration_ps)
+    lead_ps = _measure_lead_ps(longest)
     step_ps = PS_PER_S * max(1, math.ceil((end_ps - at_ps) / PS_PER_S / MAX_STEPS))
-    first_ps = at_ps - step_ps * min(STEPS_BEFORE_EVENT, max(0, at_ps) // step_ps)
-    grid = _Grid(at_ps, np.arange(first_ps, end_ps + 1, step_ps).astype(np.float64))
+    steps_before = STEPS_BEFORE_EVENT + lead_ps // step_ps
+    first_ps = at_ps - step_ps * min(steps_before, max(0, at_ps) // step_ps)
+    grid = _Grid(at_ps, np.arange(first_ps, end_ps + 1, step_ps).astype(np.float64), lead_ps)
     if not longest.workloads or not grid.is_after.any():
         return None
     slice_ps = longest.slice_ps
     slices = np.arange(first_ps // slice_ps, max(end_ps // slice_ps, first_ps // slice_ps + 1) + 1)
     coarse = _Grid(at_ps, (slices * slice_ps).astype(np.float64))
     thresholds = [each for each in parse_thresholds(scenario) if not each.relative]
-    errors = sorted(_iter_service_errors(runs, grid, harms, max_scale), key=lambda x: -x[1].failed)
+    errors = sorted(
+        _iter_service_errors(runs, index, grid, harms, max_scale), key=lambda x: -x[1].failed
+    )
     return EventSeries(
         workloads={
             name: _measure_workload(name, runs, grid, coarse, thresholds)
@@ -136,12 +154,10 @@ def _divide(part: Float64Array, whole: Float64Array) -> list[float | None]:
 def _measure_workload(
     name: str, runs: Sequence[RunRecord], grid: _Grid, coarse: _Grid, limits: Sequence[Threshold]
 ) -> WorkloadSeries:
-    demand, unserved, observed_s = np.zeros((3, len(grid.edges_ps) - 1))
+    histories = (History.from_record(run.workloads[name]) for run in runs)
+    demand, unserved = np.sum([grid.tally(each) for each in histories], axis=0)
+    observed_s = np.zeros(len(demand))
     for run in runs:
-        history = History.from_record(run.workloads[name])
-        times_ps = history.bucket_ps * np.arange(len(history.demand) + 1)
-        demand += grid.spread(times_ps, np.append(0, history.demand.cumsum()))
-        unserved += grid.spread(times_ps, np.append(0, history.unserved.cumsum()))
         observed_s += grid.spread([0, run.duration_ps], [0, run.duration_ps / PS_PER_S])
     own = [x for x in limits if "<" in x.op and name in x.filter_matching_names([name])]
     latency_limits_s = {x.detail: x.limit for x in own if x.limits_latency}
@@ -172,63 +188,75 @@ def _list_latencies_s(
     return [compute_quantile_s(row, buckets, LATENCY_QUANTILES[percentile]) for row in counts]
 
 
-class _Counts(NamedTuple):
-    """The failed and the ended work of some places, with a row per run and a column per step."""
-
-    failed: Float64Array
-    ended: Float64Array
-    excess: Float64Array
-
-    @classmethod
-    def measure(cls, runs: Sequence[RunRecord], grid: _Grid, places: Sequence[Place]) -> _Counts:
-        is_after = grid.is_after
-        failed, ended = np.zeros((2, len(runs), len(is_after)))
-        for number, run in enumerate(runs):
-            for each in filter(None, map(run.accounts.get, places)):
-                if each.failed[-1]:
-                    failed[number] += grid.spread(each.times_ps, each.failed)
-                ended[number] += grid.spread(each.times_ps, each.failed + each.completed)
-        usual = (failed @ (1 - is_after)).sum() / max(1.0, (ended @ (1 - is_after)).sum())
-        return cls(failed, ended, (failed - usual * ended) * is_after)
-
-    @property
-    def mean_excess(self) -> float:
-        return max(0.0, float(self.excess.sum()) / len(self.excess))
-
-
 def _iter_service_errors(
-    runs: Sequence[RunRecord], grid: _Grid, harms: Sequence[PlaceHarm], max_scale: float
+    runs: Sequence[RunRecord], index: int, grid: _Grid, harms: Sequence[PlaceHarm], max_scale: float
 ) -> Iterator[tuple[str, ServiceErrors]]:
     """Yield the errors of each service. Those of its workloads are the event's own figures."""
-    callees = {place: name for run in runs for place, name in map_places_to_callees(run).items()}
+    callees = {x: name for run in runs for x, name in map_places_to_callees(run).items()}
+    workloads = group_by_key((name, x) for x, name in callees.items() if x.kind == "workload")
     of_workloads = [each for each in harms if each.place.kind == "workload"]
-    # Only some causes grow with the load, so the calls are scaled like the requests.
-    counted = _Counts.measure(runs, grid, [each.place for each in of_workloads]).mean_excess
-    scale = sum(each.failed for each in of_workloads) / counted if counted else max_scale
-    scale = min(max(1.0, scale), max_scale)
-    for name, places in group_by_key((name, place) for place, name in callees.items()).items():
-        counts = _Counts.measure(runs, grid, places)
-        is_failing = counts.excess > MAX_ERROR_RATE * counts.ended
-        if not is_failing.any() or counts.mean_excess < 1:
+    scale = _measure_scale(runs, index, of_workloads, max_scale)
+    for name in dict.fromkeys([*workloads, *(name for run in runs for name in run.calls)]):
+        own = [each for each in of_workloads if each.place in workloads.get(name, ())]
+        calls = [_measure_calls(run, index, name, grid.lead_ps) for run in runs]
+        failed_calls = sum(each.failed for each in calls) / len(runs)
+        if failed_calls + sum(each.failed for each in own) < 1:
             continue
-        own = [each for each in of_workloads if each.place in places]
-        calls = [place for place in places if place.caller]
-        failed = sum(each.failed for each in own)
-        outage_s = max((each.outage_s for each in own), default=0.0)
-        if calls:
-            failed += scale * _Counts.measure(runs, grid, calls).mean_excess
-            outage_s = is_failing.sum() * grid.step_s / len(runs)
-        if not failed:
+        histories = [
+            History.from_record(run.workloads[place.name])
+            for run in runs
+            for place in workloads.get(name, ())
+            if place.name in run.workloads
+        ]
+        histories += [History.from_calls(run.calls[name]) for run in runs if name in run.calls]
+        demand, unserved = np.sum([grid.tally(each) for each in histories], axis=0)
+        if not (unserved > MAX_ERROR_RATE * demand).any():
             continue
-        ended = counts.ended.sum(axis=0)
+        outages_s = [each.outage_s for each in own]
+        outages_s.append(sum(each.outage_s for each in calls) / len(runs))
         errors = ServiceErrors(
-            failed=failed,
-            outage_s=outage_s,
-            has_calls=bool(calls),
-            is_ongoing=bool(is_failing[:, np.flatnonzero(ended)[-1]].any()),
-            error_rate=grid.to_series(_divide(counts.failed.sum(axis=0), ended)),
+            failed=sum(each.failed for each in own) + scale * failed_calls,
+            outage_s=max(outages_s),
+            has_calls=failed_calls > 0,
+            is_ongoing=any(x.is_ongoing for x in own) or any(x.is_ongoing for x in calls),
+            error_rate=grid.to_series(_divide(unserved.clip(0, demand), demand)),
         )
         yield name, errors
+
+
+def _measure_scale(
+    runs: Sequence[RunRecord], index: int, harms: Sequence[PlaceHarm], most: float
+) -> float:
+    """Return the factor for the calls of light runs. Only some causes grow with the load."""
+    if most == 1:
+        return 1.0
+    counted = sum(measure_client_impact(run, index).failed_requests for run in runs) / len(runs)
+    scale = sum(each.failed for each in harms) / counted if counted else most
+    return min(max(1.0, scale), most)
+
+
+def _measure_lead_ps(run: RunRecord) -> int:
+    """Return how long before an event the requests and calls that it fails can have started."""
+    leads_ps = (each.lead_ps for each in list_recoveries(run, ["workload"]))
+    return max(leads_ps, default=0)
+
+
+def _measure_calls(run: RunRecord, index: int, callee: str, lead_ps: int) -> Harm:
+    """Return the calls to a service that have failed until the next event, beyond the usual."""
+    if callee not in run.calls:
+        return Harm()
+    recovery = Recovery(
+        run, Place("service", callee), History.from_calls(run.calls[callee]), lead_ps
+    )
+    at_ps, next_ps = get_fault_and_next_fault_times_ps(run, index)
+    until_ps = get_observation_end_ps(run, next_ps)
+    failures, _ = recovery.measure_failures(at_ps - lead_ps, next_ps and next_ps - lead_ps)
+    outages_ps = recovery.list_outages_ps(at_ps, until_ps)
+    return Harm(
+        failed=float(failures.sum()),
+        outage_s=sum(end_ps - start_ps for start_ps, end_ps in outages_ps) / PS_PER_S,
+        problem=recovery.find_problem(get_swarm_recovery_time_ps(run.failovers[index]), until_ps),
+    )
 
 
 def _iter_serving_tasks(run: RunRecord, grid: _Grid) -> Iterator[tuple[str, Series]]:

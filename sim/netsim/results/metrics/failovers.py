@@ -22,6 +22,7 @@ from netsim.results.impact.meters import measure_harms
 from netsim.results.impact.outcome import (
     ClientImpact,
     downgrade_for_limit,
+    find_end_by_timers_s,
     measure_client_impact,
     merge_recovery_outcomes,
     summarize_interruptions,
@@ -129,6 +130,7 @@ def summarize_event(
         at_s=first["at_s"],
         **milestones,
         outcome=outcome.state if outcome else None,
+        ends_within_s=find_end_by_timers_s(impacts),
         rolled_back=any(impact.outcome.is_rolled_back for impact in impacts),
         superseded=any(is_superseded(run, index) for run in runs),
         # A cause that cost neither the recovery nor a request is not worth reporting.
@@ -207,12 +209,14 @@ def _explain(
         next_ps = None  # Its failures can go on after the next event.
     end_ps = next_ps or max(run.duration_ps for run in runs)
     bucket_ps = max(each.bucket_ps for losses in ranked.values() for each in losses)
-    step_ps = bucket_ps * (1 + (end_ps - at_ps) // (bucket_ps * MAX_STEPS_OF_ERRORS_BY_CAUSE))
-    series = np.zeros((len(ranked), max(1, -((at_ps - end_ps) // step_ps))))
+    # A request that the event cut off counts where it started, unless that is just before it.
+    first_ps = at_ps - max(0, at_ps - _find_first_failure_ps(impacts)) // PS_PER_S * PS_PER_S
+    step_ps = bucket_ps * (1 + (end_ps - first_ps) // (bucket_ps * MAX_STEPS_OF_ERRORS_BY_CAUSE))
+    series = np.zeros((len(ranked), max(1, -((first_ps - end_ps) // step_ps))))
     for row, losses in zip(series, ranked.values(), strict=True):
         for each in losses:
             starts_ps = each.bucket_ps * np.arange(len(each.by_bucket))
-            steps = np.clip((starts_ps - at_ps) // step_ps, 0, len(row) - 1)
+            steps = np.clip((starts_ps - first_ps) // step_ps, 0, len(row) - 1)
             row += np.bincount(steps, each.by_bucket, len(row)) * PS_PER_S / step_ps / len(runs)
     cause = next(iter(ranked))
     samples = (x for each in ranked[cause] for x in each.failure.samples)
@@ -222,7 +226,9 @@ def _explain(
         causes=tuple(ranked),
         outcome_cause=outcome_cause,
         errors_by_cause=ErrorsByCause(
-            step_s=step_ps / PS_PER_S, failed_per_s=tuple(map(tuple, series.tolist()))
+            start_s=(first_ps - at_ps) / PS_PER_S,
+            step_s=step_ps / PS_PER_S,
+            failed_per_s=tuple(map(tuple, series.tolist())),
         ),
         # The first one that started in the period, or else the nearest.
         sample_request=min(
@@ -231,6 +237,12 @@ def _explain(
             default=None,
         ),
     )
+
+
+def _find_first_failure_ps(impacts: Sequence[ClientImpact]) -> int:
+    """Return when the first request started that an event failed. It must have failed one."""
+    losses = (x for run in impacts for harm in run.harms.values() for x in harm.losses)
+    return min(int((each.by_bucket > 0).argmax()) * each.bucket_ps for each in losses)
 
 
 def _downsample_per_node_removal_times(time_by_node_s: Mapping[str, float]) -> dict[str, float]:

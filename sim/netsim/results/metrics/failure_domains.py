@@ -39,10 +39,12 @@ def compute_failure_domain_metrics(
         ]
         busiest = resources.measure_busiest(links)
         cores = {node.machine: node.physical_machine_core_count for node in nodes}
-        capacity_ps = records[0].duration_ps * sum(cores.values())
-        cpu = estimate_mean(
-            sum(busy.get(host, 0) for host in cores) / capacity_ps for busy in busy_by_run
-        )
+        shares = []
+        for record, busy in zip(records, busy_by_run, strict=True):
+            up_cores = sum(count * record.measure_up_share(host) for host, count in cores.items())
+            busy_ps = sum(busy.get(host, 0) for host in cores)
+            shares.append(busy_ps / (up_cores * record.duration_ps) if up_cores else None)
+        cpu = estimate_mean(shares)
         domains.append(
             FailureDomainMetrics(
                 kind=kind,

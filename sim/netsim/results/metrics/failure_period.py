@@ -47,9 +47,9 @@ def _measure_run(event: RecordedEvent, impact: ClientImpact) -> tuple[float, flo
         starts_s = buckets * bucket_s
         early += float(loss.by_bucket[buckets[starts_s < end_s]].sum())
         total += float(loss.by_bucket[buckets].sum())
-        first_s = min(first_s, float(starts_s[0]))
+        first_s = min(first_s, max(event["at_s"], float(starts_s[0])))
         last_s = max(last_s, float(starts_s[-1]) + bucket_s)
     if not total:
         return 0.0, 0.0, 0.0
     during = impact.failed_requests * early / total
-    return during, impact.failed_requests - during, last_s - first_s
+    return during, impact.failed_requests - during, max(0.0, last_s - first_s)

@@ -42,10 +42,17 @@ def compute_node_group_metrics(
             zone=zone,
             nodes=names,
             tasks=sum(nodes[name].tasks for name in names),
-            cpu=fmean(nodes[name].cpu.value or 0.0 for name in names),
+            cpu=measure_mean_cpu([nodes[name] for name in names]),
+            up_share=fmean(nodes[name].up_share for name in names),
         )
         for (group, label, zone), names in members.items()
     ]
+
+
+def measure_mean_cpu(nodes: Sequence[NodeMetrics]) -> float:
+    """Return the mean CPU utilization of some nodes while they were up, or 0 if none ever was."""
+    up_count = sum(node.up_share for node in nodes)
+    return min(1.0, sum(node.cpu.value or 0.0 for node in nodes) / up_count) if up_count else 0.0
 
 
 def _list_spread_labels(model: Model, names: Mapping[str, object]) -> list[str]:
@@ -61,11 +68,14 @@ def _list_spread_labels(model: Model, names: Mapping[str, object]) -> list[str]:
 
 def explain_busiest_nodes(model: Model, nodes: Mapping[str, NodeMetrics]) -> Iterator[Slowdown]:
     """Yield a message on the busiest zone of a group that stands out, and on such a group."""
-    parts = [part for part in compute_node_group_metrics(model, nodes) if part.tasks]
+    all_parts = compute_node_group_metrics(model, nodes)
+    parts = [x for x in all_parts if x.tasks and x.up_share]
     by_group = group_by_key((part.group, part) for part in parts)
     for part in sorted(parts, key=lambda part: -part.cpu):
         others = [other for other in by_group[part.group] if other is not part]
-        if not _stands_out([part], others, MIN_ZONE_RATIO):
+        # The explanations count the tasks at the start, which a lost node has passed on.
+        has_lost_node = any(x.up_share < 1 for x in all_parts if x.group == part.group)
+        if has_lost_node or not _stands_out([part], others, MIN_ZONE_RATIO):
             continue
         if found := _explain_zone(model, nodes, part, others):
             yield found
@@ -82,7 +92,7 @@ def _list_nodes(parts: Sequence[NodeGroupMetrics]) -> list[str]:
 
 
 def _compute_mean_cpu(parts: Sequence[NodeGroupMetrics]) -> float:
-    return fmean([part.cpu for part in parts], [len(part.nodes) for part in parts])
+    return fmean([part.cpu for part in parts], [len(x.nodes) * x.up_share for x in parts])
 
 
 def _stands_out(

@@ -29,7 +29,7 @@ from netsim.results.schema.phases import LongestPhase, Phase, PhaseKind
 _Period = tuple[int, int]
 #: For groups of causes: the steps whose end removes them, and the phase while none is in progress.
 _WAITS: tuple[tuple[str, tuple[PhaseKind, ...], PhaseKind], ...] = (
-    ("task_stopped grace_period", ("stop", "detection"), "other"),
+    ("task_stopped grace_period daemon_stop", ("stop", "detection"), "other"),
     ("not_ready", ("readiness",), "readiness"),
     ("undetected_node link_down partition", ("fault", "detection"), "detection"),
     ("dead_connection stale_backends failover", (), "reconnection"),

@@ -6,6 +6,7 @@ import math
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
+from statistics import fmean
 from typing import NamedTuple
 
 import numpy as np
@@ -139,6 +140,7 @@ class ResourceStatistics(Pageable, Mapping[str, ResourceMetrics]):
         self._tables, self._names, self._brief = tables, names, brief
         self._slice_ps = max(1, records[0].slice_ps)
         self._duration_ps = records[0].duration_ps
+        self._up_shares = [{x: run.measure_up_share(x) for x in run.downtime_ps} for run in records]
         self._index_by_name = dict(zip(names, range(len(names)), strict=True))
         # For each run, the row of each resource in that run's table, or -1 if it has none.
         self._table_rows = [
@@ -281,10 +283,12 @@ class ResourceStatistics(Pageable, Mapping[str, ResourceMetrics]):
         return Busiest(name, samples, estimate_mean(samples).clip(0, 1), tied)
 
     def measure_mean(self, names: Iterable[str]) -> list[float]:
-        """Return the mean utilization of some resources in each run."""
+        """Return the mean utilization of some resources in each run, while their nodes were up."""
         columns = [self._index_by_name[name] for name in names]
-        means: list[float] = self._utilization_by_run[:, columns].mean(axis=1).tolist()
-        return means
+        nodes = self._merge_kinds_or_nodes_across_runs("nodes")
+        totals = self._utilization_by_run[:, columns].sum(axis=1).tolist()
+        counts = (sum(run.get(nodes[x], 1.0) for x in columns) for run in self._up_shares)
+        return [total / (count or 1) for total, count in zip(totals, counts, strict=True)]
 
     def find_fullest(self, names: Sequence[str], since_ps: int, until_ps: int) -> Fullest | None:
         """Return the resource closest to saturation, and its utilization in a part of each run.
@@ -520,6 +524,7 @@ def compute_node_metrics(
             nic_tx=resources.measure_busiest(node.tx_queue_names_per_link).utilization,
             nic_rx=resources.measure_busiest(node.switch_port_names_per_link).utilization,
             tasks=task_counts[name],
+            up_share=fmean(record.measure_up_share(name) for record in records),
             conntrack_peak=max(record.conntrack_peak.get(name, 0) for record in records),
         )
         for name, node in model.nodes.items()

@@ -9,7 +9,7 @@ import numpy as np
 
 from netsim.core.arrays import Int64Array
 from netsim.core.time_units import PS_PER_S
-from netsim.results.records.columns import TotalColumn
+from netsim.results.records.columns import OutcomeColumn
 from netsim.results.records.histogram import get_bucket_midpoint
 from netsim.results.records.latency import find_quantile_bucket
 from netsim.results.records.run_record import RunRecord
@@ -18,9 +18,8 @@ from netsim.results.records.run_record import RunRecord
 class WorkloadTimeSeriesRow(NamedTuple):
     """One workload in the time slice that begins at `t_s`.
 
-    The rates count the requests that started, completed or failed in the slice, averaged over the
-    runs. The percentiles pool the requests of all runs that started in the slice, and are None if
-    none of them completed.
+    Each figure describes the requests that started in the slice, whenever they ended. The rates are
+    means over the runs. The percentiles pool all runs, and are None if no request completed.
     """
 
     t_s: float
@@ -44,8 +43,7 @@ def _compute_timeseries_rows(
 ) -> Iterator[WorkloadTimeSeriesRow]:
     runs = [record.workloads[workload] for record in records]
     slice_ps = runs[0].slice_ps
-    started = np.sum([run.outcome_counts_by_start_slice.sum(axis=1) for run in runs], axis=0)
-    ended = np.sum([run.request_totals_by_end_slice for run in runs], axis=0)
+    outcomes = np.sum([run.outcome_counts_by_start_slice for run in runs], axis=0)
     buckets = np.flatnonzero(np.any([run.counts_by_bucket for run in runs], axis=0))
     histograms = np.sum([run.read_histogram(buckets) for run in runs], axis=0)
     for index, histogram in enumerate(histograms):
@@ -54,9 +52,9 @@ def _compute_timeseries_rows(
         yield WorkloadTimeSeriesRow(
             t_s=start_ps / PS_PER_S,
             workload=workload,
-            started_per_s=float(started[index]) / observed_s,
-            completed_per_s=float(ended[index, TotalColumn.COMPLETED]) / observed_s,
-            failed_per_s=float(ended[index, TotalColumn.FAILED]) / observed_s,
+            started_per_s=float(outcomes[index].sum()) / observed_s,
+            completed_per_s=float(outcomes[index, OutcomeColumn.COMPLETED]) / observed_s,
+            failed_per_s=float(outcomes[index, OutcomeColumn.FAILED].sum()) / observed_s,
             p50_s=compute_quantile_s(histogram, buckets, 0.5),
             p99_s=compute_quantile_s(histogram, buckets, 0.99),
         )

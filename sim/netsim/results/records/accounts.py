@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+import numpy as np
+import numpy.typing as npt
+
 from netsim.core.arrays import Int64Array
 
 #: The places whose work no request waits for, and all whose work can fail on its own.
@@ -31,6 +34,14 @@ class Account(NamedTuple):
     failed: Int64Array
     in_progress: Int64Array
     waiting: Int64Array
+
+
+class CallHistory(NamedTuple):
+    """The calls to one service that have ended, by the time bucket in which they started."""
+
+    bucket_ps: int
+    ended: npt.NDArray[np.int32]
+    failed: npt.NDArray[np.int32]
 
 
 class ConnectionUsage(NamedTuple):

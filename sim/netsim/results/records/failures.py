@@ -67,6 +67,9 @@ class FailedRequests(NamedTuple):
             `WorkloadRecord.stalls_by_outage_bucket`. Empty buckets are left out.
         samples: One of the requests after each fault or operation.
         client_setting: If a caller lagged behind the swarm, the scenario key that controls that.
+        timer_ps: The longest that the caller's own timer lets it lag, or 0 if it has none.
+        from_warmup: Those that began in the warm-up and failed after the first event. They are not
+            in `counts`.
         is_per_connection: Whether they found a kept connection of a call dead, or replaced it.
             That happens once for each connection, whatever the load is.
         ejects_task: Whether a passive check keeps later calls from the task that failed them.
@@ -93,6 +96,8 @@ class FailedRequests(NamedTuple):
     abandoned_at: str = ""
     ejects_task: bool = False
     silent_callees: tuple[str, ...] = ()
+    timer_ps: int = 0
+    from_warmup: int = 0
 
     @property
     def grows_with_load(self) -> bool:

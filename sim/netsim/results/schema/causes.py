@@ -43,8 +43,10 @@ class SampleRequest(ResultModel):
 
 
 class ErrorsByCause(ResultModel):
-    """The failed requests over time, by their start, in equal steps from the event."""
+    """The failed requests over time, by their start, in equal steps."""
 
+    start_s: RoundedFloat = 0.0
+    """The start of the first step after the event. It is negative if long requests were cut off."""
     step_s: RoundedFloat
     """The length of a step."""
     failed_per_s: tuple[tuple[RoundedFloat, ...], ...]

@@ -55,17 +55,17 @@ class WorkloadSeries(ResultModel):
 
 
 class ServiceErrors(ResultModel):
-    """The requests and calls to one service that failed, by the time that they ended."""
+    """The requests and calls to one service that failed, by the time that they were sent."""
 
     failed: RoundedFloat
     """Their number per run, beyond the usual ones. A request can make several calls that fail."""
     outage_s: RoundedFloat
-    """How long more than 1% failed beyond the usual rate, per run. With calls, in whole steps."""
+    """How long more than 1% failed beyond the usual rate, per run."""
     has_calls: bool = True
     """Whether they may include calls from other services. If not, they are a part of the event's
     own figures."""
     is_ongoing: bool
-    """Whether that was so in the last step."""
+    """Whether that was still so at the end of a run."""
     error_rate: Series
     """The fraction that failed, in all runs."""
 
@@ -78,7 +78,7 @@ class EventSeries(ResultModel):
     services: dict[str, ServiceErrors]
     """The services and external services with failed requests or calls, the most failures first."""
     serving_tasks: dict[str, Series]
-    """The fewest tasks that accepted connections in each step of the longest run, for the services
+    """The fewest tasks that could answer requests in each step of the longest run, for the services
     that lost or gained any."""
     utilization: dict[str, Series]
     """The resource that was the busiest after the event in that run, by its name."""

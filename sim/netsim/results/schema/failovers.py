@@ -75,6 +75,9 @@ class FailoverMetrics(OtherWork, ExplainedEvent):
     `not_recovered` means that tasks are missing, or that most requests are unserved a minute or
     more after all tasks run or under a fault that never ends.
     Null if recovery was still in progress."""
+    ends_within_s: RoundedFloat | None = None
+    """If requests still fail at the end of a run, and a timer such as that of a DNS cache will end
+    that: how long after the event it does at the latest."""
     rolled_back: bool = False
     """Whether the event is an update that failed and was rolled back in any run."""
     superseded: bool = False

@@ -183,7 +183,7 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
     """The data stores that restart without their data, or whose data is at risk from a second
     copy. `result` is then `data_lost`."""
     has_two_writers: bool = False
-    """Whether it is the latter: a start-first update of a data store."""
+    """Whether it is the latter: the new task of a data store starts before the old one is gone."""
     errors_for_s: SampledEstimate
     """How long more than 1% of the requests, asynchronous calls or jobs of a place failed."""
     failed: SampledEstimate
@@ -205,7 +205,8 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
     """Whether work still failed at the end of a run, or the event leaves an overload in which
     requests pile up. The figures are then lower bounds."""
     ends_within_s: RoundedFloat | None = None
-    """If such work fails only on dead connections: when TCP gives them up at the latest."""
+    """If a timer ends those failures: how long after the event it does at the latest. Examples are
+    a DNS cache that expires, and TCP giving up dead connections."""
     may_be_overloaded: bool = False
     """Whether such an overload is possible, but the runs could not decide it."""
     has_hot_spot: bool = False

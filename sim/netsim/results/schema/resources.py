@@ -35,6 +35,9 @@ class NodeMetrics(ResultModel):
     """The incoming traffic as a fraction of the line rate."""
     tasks: int
     """The number of tasks and standalone containers at the start."""
+    up_share: RoundedFloat = 1.0
+    """The share of the measured period in which it was neither down nor frozen. It has no load in
+    the rest, which every mean over nodes leaves out."""
     conntrack_peak: int
     """The largest number of conntrack entries in any run."""
 
@@ -70,7 +73,7 @@ class FailureDomainMetrics(ResultModel):
     tasks: int
     """The number of tasks on those nodes."""
     cpu: Estimate
-    """The utilization of all their CPUs together, from 0 to 1."""
+    """The utilization of all their CPUs together while they were up, from 0 to 1."""
     link: str | None
     """The busiest link that the nodes share. Null if they share none."""
     link_utilization: Estimate | None
@@ -92,7 +95,9 @@ class NodeGroupMetrics(ResultModel):
     tasks: int
     """The number of tasks on those nodes at the start."""
     cpu: RoundedFloat
-    """The mean of their CPU utilizations, from 0 to 1."""
+    """The mean of their CPU utilizations while they were up, from 0 to 1."""
+    up_share: RoundedFloat = 1.0
+    """The mean of their `up_share`. With 0, they have no utilization."""
 
 
 class BurstCreditMetrics(ResultModel):

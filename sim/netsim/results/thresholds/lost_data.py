@@ -14,7 +14,7 @@ from netsim.results.metrics.run_metrics import RunMetrics
 from netsim.results.schema.place import Place
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.thresholds.verdict import build_condition_verdict
-from netsim.scenario.safety import has_no_volume, has_two_writers, list_stores_with_local_data
+from netsim.scenario.safety import has_no_volume, list_stores_with_local_data
 
 
 def judge_data(metrics: RunMetrics) -> Iterator[ThresholdResult]:
@@ -32,27 +32,35 @@ def judge_data(metrics: RunMetrics) -> Iterator[ThresholdResult]:
             place=Place("service", scenario.replica_sets[name].members[0]),
         )
     stores = list_stores_with_local_data(scenario)
-    updated = {name for step in scenario.operations for name in step.update or ()}
+    outcomes = (each for record in metrics.records for each in record.outcomes)
+    two_copies = {x.two_copies.where: x.two_copies.message for x in outcomes if x.two_copies}
     for name in scenario.services:
-        is_replaced = _has_replaced_task(metrics, name)
-        overlaps = is_replaced and name in updated and has_two_writers(scenario, name)
-        is_emptied = is_replaced and has_no_volume(scenario, name)
-        if overlaps or (name in stores and (is_emptied or _has_moved(metrics, name))):
+        reason = two_copies.get(name)
+        if reason is None and name in stores and _has_left_data(metrics, name):
+            reason = message("implicit.loses_data", service=name, overlaps=False)
+        if reason:
             yield build_condition_verdict(
                 "data",
                 f"services.{name}.data",
                 message("implicit.keeps_data", service=name),
-                message("implicit.loses_data", service=name, overlaps=overlaps),
+                reason,
                 place=Place("service", name),
             )
 
 
+def _has_left_data(metrics: RunMetrics, service: str) -> bool:
+    has_none = has_no_volume(metrics.model.scenario, service)
+    return (has_none and _has_replaced_task(metrics, service)) or _has_moved(metrics, service)
+
+
 def _has_replaced_task(metrics: RunMetrics, service: str) -> bool:
-    """Return whether one task has stopped in a run, and another has started."""
+    """Return whether one task has stopped serving in a run, and another has been created."""
+    initial = len(metrics.model.services[service])
     for record in metrics.records:
         counts = [count for _, count in record.serving_tasks.get(service, ())]
         steps = [after - before for before, after in pairwise(counts)]
-        if steps and min(steps) < 0 < max(steps):
+        # A task that was only frozen serves again by itself.
+        if steps and min(steps) < 0 < max(steps) and len(record.endpoints[service].tasks) > initial:
             return True
     return False
 

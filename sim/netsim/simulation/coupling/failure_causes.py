@@ -20,6 +20,7 @@ from netsim.simulation.dataplane.failures.named import NamedFailure
 from netsim.simulation.dataplane.tables import NEVER
 
 _NO_TASK_CODES = (CauseCode.SINGLE_REPLICA, CauseCode.NO_BACKEND)
+_KILL_CODES = (CauseCode.GRACE_PERIOD, CauseCode.DAEMON_STOP)
 
 
 class CauseRefiner:
@@ -61,7 +62,7 @@ class CauseRefiner:
                 cause = Cause(code=CauseCode.SINGLE_REPLICA, where=cause.where, message=text)
         fact = self._exit_causes.get(failure.task)
         if cause.code != CauseCode.TASK_STOPPED and (
-            cause.code not in _NO_TASK_CODES or (fact and fact.code == CauseCode.GRACE_PERIOD)
+            cause.code not in _NO_TASK_CODES or (fact and fact.code in _KILL_CODES)
         ):
             fact = None
         if blocker := self._find_blocker(history, cause.where, life.stopped_ps):

@@ -20,6 +20,9 @@ from netsim.network.traffic import DropRule
 
 _TaskT = TypeVar("_TaskT")
 
+#: The CPU steal of a frozen node is just below 100%, so that all work eventually ends.
+FROZEN_STEAL_PPM = 999_999
+
 
 class CommandKind(IntEnum):
     """The kinds of change that the control plane or a fault can make to the data plane.

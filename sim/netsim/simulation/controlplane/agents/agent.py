@@ -16,6 +16,7 @@ from netsim.core.cause import CauseCode
 from netsim.core.messages import Message, message
 from netsim.network.limits.cpu_limits import is_cpu_limit_rejected
 from netsim.results.impact.health_checks import explain_health_check_timeouts
+from netsim.scenario.safety import list_single_writers
 from netsim.simulation.controlplane.agents.container import TaskContainer
 from netsim.simulation.controlplane.agents.health import HealthMonitor
 from netsim.simulation.controlplane.agents.memory import OomKiller
@@ -26,6 +27,7 @@ from netsim.simulation.controlplane.agents.service_bindings import ServiceBindin
 from netsim.simulation.controlplane.gossip.networkdb import NetworkDB
 from netsim.simulation.controlplane.managers.store import StoredTask, TaskState, UnmetNeed
 from netsim.simulation.controlplane.managers.tasks import TaskLifecycle
+from netsim.simulation.controlplane.recovery.two_copies import TwoCopies
 from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 from netsim.simulation.dataplane.commands import CommandKind
 from netsim.simulation.environment import SimpyProcessGenerator
@@ -148,7 +150,9 @@ class Agents(SwarmComponent):
         """Stop all containers of a node in parallel, as dockerd does when it exits gracefully.
 
         Unlike in a stop that the managers request, there is no pause for the load balancers (Moby
-        daemon/daemon.go, Shutdown). The managers learn of the exits when the node returns.
+        daemon/daemon.go, Shutdown). `stop_grace_period` does not apply either, because Swarm passes
+        it only with its own stops (moby/moby#36955). The managers learn of the exits when the node
+        returns.
 
         Returns:
             One process for each container, which ends when the container is gone.
@@ -163,7 +167,7 @@ class Agents(SwarmComponent):
     def _shut_down_container(self, container: TaskContainer) -> SimpyProcessGenerator:
         task = container.task
         if container.is_alive:
-            self.final_states[task] = yield from self._terminate_process(container)
+            self.final_states[task] = yield from self._terminate_process(container, by_daemon=True)
             yield from self._clean_up_after_exit(container)
         self.containers[container.node].pop(task, None)
         self._remove_sandbox(task)
@@ -310,6 +314,10 @@ class Agents(SwarmComponent):
         self.kill_task(task, TaskState.COMPLETE)
 
     def _on_oom_kill(self, task: StoredTask, reason: Message) -> None:
+        if reason.code == "cause.node_memory" and task.node is not None:
+            found = filter(None, map(self._find_two_copies, self.containers[task.node].values()))
+            if copies := next((each for each in found if each.old.node == task.node), None):
+                reason = copies.explain_lack_of_memory(self.context, reason)
         self.log("oom_kill", task.name, reason)
         self.tasks.failovers.on_oom_kill(task)
         self.blockers.record_task_failure_cause(task, CauseCode.MEMORY, reason)
@@ -359,6 +367,7 @@ class Agents(SwarmComponent):
         container.is_alive = False
         times = container.task.times
         times.lost_ps = times.lost_ps or self.env.now_ps
+        times.exited_ps = times.exited_ps or self.env.now_ps
         if container.process is not None:
             self.processes.end(container.process)
         self.oom_killer.remove_process(container.memory_accounting_entry)
@@ -391,8 +400,21 @@ class Agents(SwarmComponent):
         self.networkdb.views.add_tasks([task])
         self.channel.record_task_start(task, self.allocator.format_addresses(task))
         self._on_process_start(container, is_initial=False)
+        if task.service in list_single_writers(self.scenario):
+            copies = self._find_two_copies(container)
+            if copies and copies.shares_data:
+                self.tasks.failovers.on_two_copies(copies)
         yield from self.health.wait_until_healthy(container)
         yield from self._supervise_container(container, announce=True)
+
+    def _find_two_copies(self, container: TaskContainer) -> TwoCopies | None:
+        """Return a running task with an earlier one of its slot, if that still runs too."""
+        new = container.task
+        for old in self.store.services[new.service].list_slot_tasks(new.slot):
+            other = self.get_container(old)
+            if old.id < new.id and container.is_alive and other and other.is_alive:
+                return TwoCopies(old, new)
+        return None
 
     def _abandon_container(self, container: TaskContainer) -> SimpyProcessGenerator:
         """Shut down a task that was never started. dockerd still pauses for the load balancers."""
@@ -543,9 +565,11 @@ class Agents(SwarmComponent):
         return state
 
     def _terminate_process(
-        self, container: TaskContainer
+        self, container: TaskContainer, *, by_daemon: bool = False
     ) -> Generator[simpy.Event, object, TaskState]:
         """Stop a container's process with SIGTERM, followed by SIGKILL after the grace period.
+
+        With `by_daemon`, dockerd itself is stopping, and its default period applies.
 
         Returns COMPLETE if it exits with code 0, and otherwise FAILED. Swarm looks only at this
         code, even if it stopped the process because of its health check.
@@ -555,12 +579,13 @@ class Agents(SwarmComponent):
         task = container.task
         spec = task.spec
         assert container.process is not None
-        is_too_slow = (spec.image.shutdown_time or 0) > spec.stop_grace_period
+        grace_ps = self.constants.stop_timeout_ps if by_daemon else spec.stop_grace_period
+        is_too_slow = (spec.image.shutdown_time or 0) > grace_ps
         if is_too_slow:
-            self.blockers.report_forced_kill(task)
-        has_exited = yield from self.processes.stop(container.process, spec.stop_grace_period)
+            self.blockers.report_forced_kill(task, by_daemon=by_daemon)
+        has_exited = yield from self.processes.stop(container.process, grace_ps)
         if not has_exited and not is_too_slow and spec.image.shutdown_time is not None:
-            self.blockers.report_forced_kill(task)
+            self.blockers.report_forced_kill(task, by_daemon=by_daemon)
         task.times.was_killed = not has_exited
         self._on_process_exit(container)
         has_succeeded = has_exited and spec.image.stop_exit_code == 0

@@ -61,6 +61,7 @@ class TaskTimes:
         started_ps: Its process started.
         ready_ps: Its process finished its startup.
         lost_ps: It exited, lost power or was taken out of load balancing.
+        exited_ps: Its process ended.
         stopped_ps: An orderly stop was complete.
         outdated_ps: An update or a rollback shut it down.
         scaled_down_ps: Scaling down removed its slot.
@@ -76,6 +77,7 @@ class TaskTimes:
     started_ps: int | None = None
     ready_ps: int | None = None
     lost_ps: int | None = None
+    exited_ps: int | None = None
     stopped_ps: int | None = None
     outdated_ps: int | None = None
     scaled_down_ps: int | None = None

@@ -15,6 +15,7 @@ from netsim.scenario.schema.fault_spec import Damage, list_faults_with
 from netsim.simulation.controlplane.gossip.backend_views import PerNodeLoadBalancerBackends
 from netsim.simulation.controlplane.gossip.memberlist import Memberlist
 from netsim.simulation.controlplane.managers.store import StoredTask
+from netsim.simulation.controlplane.recovery.two_copies import TwoCopies
 from netsim.simulation.controlplane.shared.context import SwarmComponent, SwarmContext
 
 #: Removal times by node are not tracked for events that end more tasks, such as large updates.
@@ -53,6 +54,7 @@ class FailoverRecord:
         blocked_traffic_cause: What a firewall rule or a VPN restart drops, if the swarm needs it.
         blocked_traffic: The kind of traffic that such a firewall rule drops, such as `gossip`.
         blocked_nodes: The nodes that have that rule.
+        two_copies: The first tasks of a data store that it has let run at once.
         max_task_id_before_fault: The highest task ID before the event.
         milestone_times_s: The time from the event to each milestone reached, by name.
         nodes_marked_down: The failed nodes that the managers have marked Down.
@@ -84,6 +86,7 @@ class FailoverRecord:
     blocked_traffic_cause: Cause | None = None
     blocked_traffic: str | None = None
     blocked_nodes: tuple[str, ...] = ()
+    two_copies: TwoCopies | None = None
     max_task_id_before_fault: int = 0
     dependent_tasks: set[StoredTask] = field(default_factory=set)
     milestone_times_s: dict[str, float] = field(default_factory=dict)
@@ -192,6 +195,13 @@ class FailoverTimeline(SwarmComponent):
         if record not in self._unrecovered:
             self._unrecovered.append(record)
             self._announce_record()
+
+    def on_two_copies(self, copies: TwoCopies) -> None:
+        """Blame the latest event that has affected a data store for running it twice."""
+        for record in reversed(self.records):
+            if record.verb != "oom_kill" and copies.new.service in record.affected_services:
+                record.two_copies = record.two_copies or copies
+                return
 
     def on_task_exit(self, task: StoredTask) -> None:
         """Record when the managers learned of a task's exit, for the faults that caused it."""

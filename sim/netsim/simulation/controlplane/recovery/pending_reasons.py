@@ -15,6 +15,7 @@ from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.manager_distance import get_max_round_trip_s
 from netsim.network.model.ranking import NodeRejectionReason, host_mode_ports
+from netsim.scenario.schema.services import ServiceSpec
 from netsim.simulation.controlplane.managers.allocator import AddressAllocator
 from netsim.simulation.controlplane.managers.raft import RaftGroup
 from netsim.simulation.controlplane.managers.scheduler import TaskScheduler
@@ -147,17 +148,15 @@ class MissingTaskCauseTracker(SwarmComponent):
         self.record_task_failure_cause(task, CauseCode.SLOW_WRITES, reason)
         self._log_pending_cause_once(task.service, self.last_failures[task.service].cause)
 
-    def report_forced_kill(self, task: StoredTask) -> None:
-        """Record that a task needs longer to shut down than its stop grace period allows."""
-        grace_s = task.spec.stop_grace_period / PS_PER_S
-        shutdown_s = (task.spec.image.shutdown_time or 0) / PS_PER_S
-        if shutdown_s > grace_s:
-            reason = message("cause.grace_period", grace_period_s=grace_s, shutdown_s=shutdown_s)
-        elif task.spec.image.keeps_connections == "none":
-            reason = message("cause.unfinished_work", grace_period_s=grace_s)
+    def report_forced_kill(self, task: StoredTask, *, by_daemon: bool) -> None:
+        """Record that a task needs longer to shut down than Swarm or a stopping dockerd allows."""
+        if by_daemon:
+            timeout_s = self.constants.stop_timeout_ps / PS_PER_S
+            reason = message("cause.daemon_stop", timeout_s=timeout_s)
+            cause = Cause(code=CauseCode.DAEMON_STOP, where=task.service, message=reason)
         else:
-            reason = message("cause.kept_connections", grace_period_s=grace_s)
-        cause = Cause(code=CauseCode.GRACE_PERIOD, where=task.service, message=reason)
+            reason = _explain_forced_kill(task, self.store.services[task.service].spec)
+            cause = Cause(code=CauseCode.GRACE_PERIOD, where=task.service, message=reason)
         self._record_exit_cause(task, cause)
         self.last_forced_kills[task.service] = TaskFailure(self.env.now_ps, task.id, cause)
 
@@ -340,3 +339,16 @@ def _describe_unmet_node_requirement(
         return message("cause.needs_ports", ports=sorted(port for port, _ in host_mode_ports(spec)))
     limit = spec.placement.max_replicas_per_node
     return message("cause.needs_replica_slot", service=task.service, max_replicas=limit)
+
+
+def _explain_forced_kill(task: StoredTask, current: ServiceSpec) -> Message:
+    """Say why Swarm has killed a task. It keeps the grace period that it was created with."""
+    grace_s = task.spec.stop_grace_period / PS_PER_S
+    shutdown_s = (task.spec.image.shutdown_time or 0) / PS_PER_S
+    if current.stop_grace_period > task.spec.stop_grace_period:
+        return message("cause.old_grace_period", grace_period_s=grace_s)
+    if shutdown_s > grace_s:
+        return message("cause.grace_period", grace_period_s=grace_s, shutdown_s=shutdown_s)
+    if task.spec.image.keeps_connections == "none":
+        return message("cause.unfinished_work", grace_period_s=grace_s)
+    return message("cause.kept_connections", grace_period_s=grace_s)

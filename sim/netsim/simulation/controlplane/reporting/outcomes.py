@@ -25,6 +25,7 @@ from netsim.simulation.controlplane.recovery.pending_reasons import (
 )
 from netsim.simulation.controlplane.reporting.update_outcomes import apply_update_state
 from netsim.simulation.controlplane.swarm import SwarmCluster
+from netsim.simulation.dataplane.commands import DaemonState
 
 #: Causes that retries cannot remove. They persist until another fault or operation occurs.
 PERSISTENT_CAUSE_CODES = ("no_majority", "no_suitable_node", "no_address", "port_taken")
@@ -58,15 +59,36 @@ def evaluate_recovery_outcomes(swarm: SwarmCluster) -> list[RecoveryOutcome]:
             swarm, record, incomplete, awaits_leader="leader_elected_s" in missed
         )
         result, cause = apply_update_state(swarm, record, result, cause)
+        two_copies = record.two_copies.explain(swarm.context) if record.two_copies else None
+        if two_copies and result:
+            result = Outcome.DEGRADED if result is Outcome.RECOVERS else result
+            cause = _add_consequence(two_copies, cause)
         has_recovered = "recovered_s" in record.milestone_times_s and not record.is_paused
         if result is not Outcome.RECOVERS and not has_recovered:
             missed.add("recovered_s")
         persists = record.is_paused or (cause is not None and cause.code in PERSISTENT_CAUSE_CODES)
         is_permanent = persists and is_settled()
-        outcomes.append(
-            RecoveryOutcome(result, cause, frozenset(missed), is_permanent, record.is_rolled_back)
+        outcome = RecoveryOutcome(
+            result,
+            cause,
+            frozenset(missed),
+            is_permanent,
+            record.is_rolled_back,
+            _find_awaited_node(swarm, record),
+            two_copies,
         )
+        outcomes.append(outcome)
     return outcomes
+
+
+def _add_consequence(two_copies: Cause, other: Cause | None) -> Cause:
+    """Return the cause of an event that ran a data store twice, which outranks any other."""
+    if other is None:
+        return two_copies
+    if other.code in PERSISTENT_CAUSE_CODES:  # It decides whether the swarm can still change.
+        return other
+    text = message("cause.several", causes=[two_copies.message, other.message])
+    return two_copies.model_copy(update={"message": text})
 
 
 def is_swarm_changing(swarm: SwarmCluster) -> bool:
@@ -186,15 +208,31 @@ def collect_final_services(
 
 
 def _has_returning_node(swarm: SwarmCluster) -> bool:
+    return any(_is_reconnecting(swarm, index) for index in range(len(swarm.store.nodes)))
+
+
+def _is_reconnecting(swarm: SwarmCluster, node: int) -> bool:
     """Return whether a healthy node is marked as down only until its agent has reconnected."""
     leader = swarm.raft.leader_with_quorum
-    underlay = swarm.underlay
-    return leader is not None and any(
-        node.state == "down"
-        and underlay.is_daemon_active_in_swarm(index)
-        and underlay.can_connect(index, leader)
-        for index, node in enumerate(swarm.store.nodes)
+    return (
+        leader is not None
+        and swarm.store.nodes[node].state == "down"
+        and swarm.underlay.is_daemon_active_in_swarm(node)
+        and swarm.underlay.can_connect(node, leader)
     )
+
+
+def _find_awaited_node(swarm: SwarmCluster, record: FailoverRecord) -> str:
+    """Return a node that is on its way back from a fault that is over, or ""."""
+    away = record.failed_nodes - record.nodes_returned
+    if record.is_fault_active or not away:
+        return ""
+    held = (each.failed_nodes for each in swarm.failovers.records if each.is_fault_active)
+    underlay = swarm.underlay
+    for node in sorted(away.difference(underlay.rejoin_errors, *held)):
+        if underlay.daemon_states[node] != DaemonState.READY or _is_reconnecting(swarm, node):
+            return underlay.names[node]
+    return ""
 
 
 def _classify_recovery(

@@ -13,11 +13,13 @@ from netsim.scenario.call_graph import get_call_graph
 from netsim.scenario.schema.root import Scenario
 from netsim.simulation.controlplane.managers.store import StoredTask, TaskState
 from netsim.simulation.controlplane.network.underlay import Underlay
-from netsim.simulation.dataplane.commands import CommandKind, DataPlaneCommand, LinkState
+from netsim.simulation.dataplane.commands import (
+    FROZEN_STEAL_PPM,
+    CommandKind,
+    DataPlaneCommand,
+    LinkState,
+)
 from netsim.simulation.environment import PicosecondEnvironment
-
-#: CPU steal is capped just below 100%, in parts per million, so that all work eventually ends.
-MAX_STEAL_PPM = 999_999
 
 CommandSink = Callable[[DataPlaneCommand], None]
 
@@ -197,7 +199,7 @@ class CommandChannel:
     def record_cpu_steal(self, node: int, fraction: float) -> None:
         """Record the fraction of a node's CPU time that its hypervisor takes from now on."""
         self.record_node_event(
-            CommandKind.CPU_STEAL, node, min(MAX_STEAL_PPM, round(fraction * 1e6))
+            CommandKind.CPU_STEAL, node, min(FROZEN_STEAL_PPM, round(fraction * 1e6))
         )
 
     def record_background_traffic_rate(self, source: str, group: int, rate_bps: int) -> None:

@@ -44,6 +44,7 @@ from netsim.simulation.dataplane.setup.row_buffer import (
 )
 from netsim.simulation.dataplane.setup.run_settings import write_run_settings
 from netsim.simulation.dataplane.setup.topology import Topology
+from netsim.simulation.dataplane.tables.call_outcomes import CallTable
 
 #: The initial capacity of each route table in cells, at least.
 MIN_ROUTE_TABLE_CAPACITY_INTS = 1 << 16
@@ -144,6 +145,7 @@ class TableLayout:
         self.topology = topology
         self.interpreter = interpreter
         self.builder = builder = TableBuilder(topology)
+        self.call_table = CallTable.of(topology.scenario)
         self.rows_by_growing_table = dict.fromkeys(growth.GROWING_TABLES, growth.INITIAL_ROWS)
         self.rows_by_growing_table["finished_requests"] = loop.FINISHED_REQUESTS_PER_FLUSH + 1
         self._is_large = len(topology.servers) > MAX_TASKS_OF_SMALL_SWARM
@@ -352,6 +354,7 @@ class TableLayout:
                 for name, leader in growth.LEADER_BY_TABLE.items()
             },
             "busy_ps_by_time_slice": len(self.builder.resources) * self.run.timeline.slice_count,
+            "call_outcomes": self.call_table.bucket_count * self.call_table.callee_count,
             "client_links": outside.clients if outside.rate else 0,
             "flow_buckets": self.builder.flow_bucket_count,
             "timing_wheel_buckets": tables.TIMING_WHEEL_BUCKET_COUNT,

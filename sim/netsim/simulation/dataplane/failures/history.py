@@ -5,7 +5,7 @@ from __future__ import annotations
 from array import array
 from bisect import bisect_right
 from collections import Counter, defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import accumulate, islice
 
@@ -15,6 +15,7 @@ from netsim.core.arrays import Int64Array
 from netsim.network.model.names import parse_task_name
 from netsim.scenario.fan_out import list_indispensable_endpoints
 from netsim.simulation.dataplane.commands import (
+    FROZEN_STEAL_PPM,
     CommandKind,
     DataPlaneCommand,
     build_backend_command,
@@ -69,6 +70,21 @@ class TaskLife:
         return start_ps <= time_ps < end_ps
 
 
+def _is_on(periods_ps: Mapping[str, Sequence[tuple[int, int]]], node: str) -> bool:
+    return node in periods_ps and periods_ps[node][-1][1] == NEVER
+
+
+def _set_state(
+    periods_ps: dict[str, list[tuple[int, int]]], node: str, now_ps: int, *, is_on: bool
+) -> None:
+    """Begin or end a period of a node, unless it is in that state already."""
+    if is_on and not _is_on(periods_ps, node):
+        periods_ps.setdefault(node, []).append((now_ps, int(NEVER)))
+    elif not is_on and _is_on(periods_ps, node):
+        since_ps, _ = periods_ps[node].pop()
+        periods_ps[node].append((since_ps, now_ps))
+
+
 class TaskHistory:
     """The lives of all tasks so far.
 
@@ -77,6 +93,8 @@ class TaskHistory:
         change_times_ps: When anything in this history changed, in ascending order.
         out_of_rotation_ps: When the external load balancer stopped using a node.
         partition: The sides of the latest network partition.
+        freezes_ps: The start and end of each freeze by node. The end of the last can be `NEVER`.
+        power_losses_ps: The same for the times without power.
     """
 
     def __init__(self, topology: Topology) -> None:
@@ -85,6 +103,8 @@ class TaskHistory:
         self.change_times_ps = array("q")
         self.out_of_rotation_ps: dict[str, int] = {}
         self.partition: tuple[tuple[str, ...], ...] = ()
+        self.freezes_ps: dict[str, list[tuple[int, int]]] = {}
+        self.power_losses_ps: dict[str, list[tuple[int, int]]] = {}
         self._primaries = {key: [(int(-NEVER), task)] for key, task in topology.primaries.items()}
         self._steals: dict[str, list[tuple[int, float]]] = defaultdict(lambda: [(-NEVER, 0.0)])
         self._tasks_by_endpoint: dict[str, list[str]] = defaultdict(list)
@@ -94,7 +114,6 @@ class TaskHistory:
         # A fault's current delay by task, and until when requests can still be in an earlier one.
         self._delays_ps: dict[str, int] = {}
         self._hung_until_ps: dict[str, int] = {}
-        self._down_nodes: set[str] = set()
         self._needed_by_workload: dict[str, list[str]] = {}
         self._serving_examples: dict[str, TaskLife] = {}  # By service.
         # Valid until the next change.
@@ -175,9 +194,9 @@ class TaskHistory:
         name = command.subject
         match command.kind:
             case CommandKind.NODE_UP:
-                self._down_nodes.discard(name)
+                _set_state(self.power_losses_ps, name, now_ps, is_on=False)
             case CommandKind.NODE_DOWN:
-                self._down_nodes.add(name)
+                _set_state(self.power_losses_ps, name, now_ps, is_on=True)
                 for task in self._topology.tasks_by_node.get(name, ()):
                     self._stop(task, now_ps, lost_node=True)
             case CommandKind.EXTERNAL_LB_REMOVE:
@@ -189,6 +208,7 @@ class TaskHistory:
             case CommandKind.CPU_STEAL:
                 stolen_fraction = command.value / 1e6  # The value is in parts per million.
                 self._steals[name].append((now_ps, stolen_fraction))
+                _set_state(self.freezes_ps, name, now_ps, is_on=command.value == FROZEN_STEAL_PPM)
             case CommandKind.TASK_DEGRADED if command.degradation:
                 self._set_delay(name, command.degradation.delay_ps, now_ps)
             case CommandKind.PRIMARY_CHANGED:
@@ -260,8 +280,8 @@ class TaskHistory:
         counts = {}
         for endpoint in self._topology.scenario.endpoints:
             changes = Counter({int(-NEVER): 0})
-            for life in map(self.lives.__getitem__, self.list_tasks(endpoint)):
-                for start_ps, end_ps in (*life.earlier_periods_ps, life.latest_period_ps):
+            for task in self.list_tasks(endpoint):
+                for start_ps, end_ps in self._list_answering_periods_ps(task, endpoint):
                     if start_ps < end_ps:
                         changes[start_ps] += 1
                         changes[end_ps] -= 1
@@ -270,6 +290,33 @@ class TaskHistory:
                 totals = accumulate(changes[each] for each in times_ps)
                 counts[endpoint] = list(zip(times_ps, totals, strict=True))
         return counts
+
+    def _list_answering_periods_ps(self, task: str, endpoint: str) -> list[tuple[int, int]]:
+        """Return when a task served and was not frozen. Some of the periods can be empty."""
+        life = self.lives[task]
+        periods_ps = [*life.earlier_periods_ps, life.latest_period_ps]
+        for since_ps, until_ps in self.freezes_ps.get(self._topology.servers[task].node, ()):
+            starts_ps = (self.lives[each].listening_ps for each in self.list_tasks(endpoint))
+            is_replaced = any(since_ps < start_ps < until_ps for start_ps in starts_ps)
+            # After that, it only waits for its stop.
+            is_over = is_replaced and life.listening_ps < since_ps and life.stopped_ps < NEVER
+            periods_ps = [
+                part
+                for start_ps, end_ps in periods_ps
+                for part in (
+                    (start_ps, min(end_ps, since_ps)),
+                    (NEVER if is_over else max(start_ps, until_ps), end_ps),
+                )
+                if part[0] < part[1]
+            ]
+        return periods_ps
+
+    def list_downtime_ps(self) -> dict[str, list[tuple[int, int]]]:
+        """Return `RunRecord.downtime_ps`."""
+        return {
+            node: [*self.power_losses_ps.get(node, ()), *self.freezes_ps.get(node, ())]
+            for node in (*self.power_losses_ps, *self.freezes_ps)
+        }
 
     def find_last_lost(self, endpoint: str) -> str:
         """Return the task of a service that most recently stopped or was removed, or ""."""
@@ -312,7 +359,8 @@ class TaskHistory:
         balancer = self._topology.model.outside.load_balancer
         check = None if balancer.vrrp else balancer.healthcheck  # A standby has failed no check.
         checks_node = check is not None and not check.through_mesh
-        return node in self._down_nodes or (checks_node and node in self.out_of_rotation_ps)
+        is_down = _is_on(self.power_losses_ps, node)
+        return is_down or (checks_node and node in self.out_of_rotation_ps)
 
     def has_primary(self, replica_set: str, time_ps: int) -> bool:
         """Return whether a replica set had a running primary for each shard at that time."""

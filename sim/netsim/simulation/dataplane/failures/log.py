@@ -16,6 +16,7 @@ from netsim.results.records.accounts import Account
 from netsim.results.records.failures import FailedRequests
 from netsim.results.records.run_record import REQUEST_OUTCOMES, STALLED_REQUEST_AGE_PS, RunRecord
 from netsim.results.schema.causes import SampleHop, SampleRequest
+from netsim.scenario.incidents import list_incident_events
 from netsim.simulation.dataplane.failures.backlog import BacklogFinder
 from netsim.simulation.dataplane.failures.causes import name_failure
 from netsim.simulation.dataplane.failures.failure import Failure, RecordedReason
@@ -25,7 +26,7 @@ from netsim.simulation.dataplane.failures.named import FailuresInSecond, NamedFa
 from netsim.simulation.dataplane.failures.names import RowNames
 from netsim.simulation.dataplane.randomness.keys import hash_name
 from netsim.simulation.dataplane.setup.builder import TableBuilder
-from netsim.simulation.dataplane.tables import RunState
+from netsim.simulation.dataplane.tables import NEVER, RunState
 from netsim.simulation.dataplane.tables.failures import CELLS_PER_HOP, FIRST_HOP_CELL, FailureRow
 from netsim.simulation.dataplane.tables.request_stats import IN_FLIGHT_SENTINEL
 
@@ -47,6 +48,7 @@ class _Tally:
 
     sample: Int64Array
     total: int = 0
+    from_warmup: int = 0
     counts: dict[int, list[int]] = field(default_factory=dict)
 
 
@@ -57,6 +59,8 @@ class FailureLog:
         self.history = TaskHistory(builder.topology)
         self._names = RowNames(builder)
         self._stats = builder.topology.request_stats
+        events = list_incident_events(builder.topology.scenario)
+        self._first_event_ps = min((event.at for event in events), default=NEVER)
         self._numbers: dict[NamedFailure, int] = {}
         self._silent_callees: dict[int, set[str]] = {}  # By the number of a failure.
         # Valid until the history changes.
@@ -70,12 +74,13 @@ class FailureLog:
 
     def add(self, run: RunState, rows: Int64Array) -> None:
         """Count `FailureRow`s, all of which must have ended since the history last changed."""
-        rows = rows[(rows[:, _START] >= 0) & (rows[:, _START] < self._stats.duration_ps)]
+        is_hit = (rows[:, _FINISH] >= self._first_event_ps) & (rows[:, _OUTCOME] > 0)
+        rows = rows[((rows[:, _START] >= 0) | is_hit) & (rows[:, _START] < self._stats.duration_ps)]
         start_ps = rows[:, _START]
         finish_ps = rows[:, _FINISH]
         is_long = finish_ps - start_ps >= STALLED_REQUEST_AGE_PS
         # A request that hangs is explained by the state during most of its wait.
-        explained_ps = np.where(is_long, (start_ps + finish_ps) // 2, start_ps)
+        explained_ps = np.where(is_long, (start_ps + finish_ps) // 2, start_ps).clip(0)
         self._named.append((rows, self._identify(run, rows, explained_ps), explained_ps))
         self._named_count += len(rows)
         if self._named_count >= MIN_ROWS_PER_TALLY:
@@ -87,6 +92,10 @@ class FailureLog:
         rows, numbers, explained_ps = map(np.concatenate, zip(*self._named, strict=True))
         self._named, self._named_count = [], 0
         tallies, indexes = self._add_to_tallies(rows, numbers, explained_ps)
+        is_measured = rows[:, _START] >= 0
+        for index in indexes[~is_measured].tolist():
+            tallies[index].from_warmup += 1
+        rows, indexes = rows[is_measured], indexes[is_measured]
         start_ps = rows[:, _START]
         finish_ps = rows[:, _FINISH]
         outcome = rows[:, _OUTCOME]
@@ -190,6 +199,8 @@ class FailureLog:
                     counts=_sum_counts([tallies[key] for key in keys]),
                     samples=self._select_samples(run, rows, event_times_s),
                     client_setting=root.client_setting,
+                    timer_ps=root.timer_ps,
+                    from_warmup=sum(tallies[key].from_warmup for key in keys),
                     is_per_connection=root.is_per_connection,
                     ejects_task=root.ejects_task,
                     mechanism=root.mechanism,

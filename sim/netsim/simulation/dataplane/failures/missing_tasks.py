@@ -5,7 +5,9 @@ from __future__ import annotations
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.core.time_units import PS_PER_S
+from netsim.network.path.dns import load_dns_constants
 from netsim.results.records.failures import Mechanism
+from netsim.scenario.schema.connection import ReconnectSpec
 from netsim.scenario.schema.services import EndpointSpec, estimate_startup_ps
 from netsim.scenario.schema.work import DISCOVERY_ONLY_AT_STARTUP
 from netsim.simulation.dataplane.failures.failure import Failure
@@ -40,6 +42,7 @@ def explain_unavailable_task(failure: Failure) -> NamedFailure | None:
         return named._replace(
             task=named.task or failure.task,
             client_setting=_find_client_setting(failure, named.mechanism),
+            timer_ps=_find_timer_ps(failure, named.mechanism),
             is_per_connection=_is_per_connection(failure, named.cause),
             ejects_task=_ejects_task(failure),
         )
@@ -80,6 +83,20 @@ def _find_client_setting(failure: Failure, mechanism: Mechanism | None) -> str |
         return None
     path = failure.names.client_paths.get((failure.call.caller, failure.call.client.spec.to))
     return None if path is None else f"{path}.{key}"
+
+
+def _find_timer_ps(failure: Failure, mechanism: Mechanism | None) -> int:
+    """Return after how long a caller looks for tasks again by itself, or 0 if it never does."""
+    client = failure.call.client
+    dns = client.spec.dns
+    if mechanism is Mechanism.STALE_TASK_LIST:
+        return client.discovery_interval_ps or 0
+    if mechanism is Mechanism.RECONNECT_BACKOFF:
+        return (client.spec.connection.reconnect or ReconnectSpec.defaults()).max_backoff
+    is_once = dns.once or client.discovery_interval_ps == DISCOVERY_ONLY_AT_STARTUP
+    if mechanism is Mechanism.STALE_DNS and not is_once:
+        return load_dns_constants().ttl_ps if dns.cache is True else dns.cache
+    return 0
 
 
 def _is_per_connection(failure: Failure, cause: Cause) -> bool:

@@ -35,6 +35,7 @@ class NamedFailure(NamedTuple):
     is_backlog: bool = False
     is_indirect: bool = False
     abandoned_at: str = ""
+    timer_ps: int = 0
 
     @property
     def is_congestion(self) -> bool:

@@ -14,6 +14,7 @@ from netsim.network.devices import VxlanTunnel
 from netsim.network.drivers.registry import INGRESS_NETWORK_NAME
 from netsim.network.flows import OVERLAY_HEADER_BYTES
 from netsim.network.linux.shaping import MILLION, refill_burst_credit
+from netsim.results.records.accounts import CallHistory
 from netsim.results.records.histogram import BUCKET_COUNT
 from netsim.results.records.resource_table import RESOURCE_COUNTERS, ResourceTable
 from netsim.results.records.run_record import QueueRecord, RunRecord, WorkloadRecord
@@ -29,6 +30,7 @@ from netsim.simulation.dataplane.measurement.collect_services import (
     build_endpoint_records,
     read_tasks,
 )
+from netsim.simulation.dataplane.tables.call_outcomes import collect_call_histories
 from netsim.simulation.dataplane.tables.ids import LinkId, QueueId, ResourceId, WorkloadId
 from netsim.simulation.dataplane.tables.request_stats import (
     IN_FLIGHT_SENTINEL,
@@ -61,7 +63,14 @@ def collect_run_record(memory: DataPlaneMemory, *, complete: bool) -> RunRecord:
         warnings=topology.flow_tables.collect_warnings(),
         call_limits=collect_limit_records(memory),
         queues=collect_queue_records(memory),
+        calls=_collect_calls(memory),
     )
+
+
+def _collect_calls(memory: DataPlaneMemory) -> dict[str, CallHistory]:
+    table = memory.run.call_outcomes
+    cells = view_table_rows_as_numpy(memory.cells, table, 0, table.rows)
+    return collect_call_histories(memory.topology.scenario, cells, memory.run.duration_ps)
 
 
 def _collect_mesh_bytes(memory: DataPlaneMemory) -> dict[tuple[str, str], int]:

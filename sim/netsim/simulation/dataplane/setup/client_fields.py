@@ -35,6 +35,7 @@ from netsim.simulation.dataplane.setup.client import SimulatedClient
 from netsim.simulation.dataplane.setup.table_rows import TableRows
 from netsim.simulation.dataplane.setup.topology import Topology
 from netsim.simulation.dataplane.tables import NEVER
+from netsim.simulation.dataplane.tables.call_outcomes import number_callees
 
 _DISCONNECT_FLAG_BY_FAILURE = {
     None: 0,
@@ -62,6 +63,10 @@ def build_outgoing_call_fields(builder: TableRows, client: SimulatedClient) -> d
             "is_optional_call": call.optional,
             "is_parallel_call": call.parallel,
         }
+    if client.edge:
+        columns["callee_number"] = number_callees(builder.topology.scenario)[
+            client.edge.callee_label
+        ]
     if client.delivered_queue is not None:
         columns |= {
             "message_queue_id": builder.queue_ids[client.delivered_queue, client.source],

@@ -65,4 +65,13 @@ def add_connection_manager(builder: TableRows, client: SimulatedClient, client_i
         next_subchannel_id=NULL_ROW_INDEX,
         addresses=NULL_ROW_INDEX,
         next_dns_lookup_allowed_at_ps=-NEVER,
+        predates_run=_predates_run(builder, client),
     )
+
+
+def _predates_run(builder: TableRows, client: SimulatedClient) -> bool:
+    """Return whether a client has run for so long that `dns.min_interval` has passed."""
+    topology = builder.topology
+    is_initial = topology.scenario.start != "cold" and client.source not in topology.runtime_tasks
+    dns = client.spec.dns
+    return is_initial and not (dns.once or dns.cache)

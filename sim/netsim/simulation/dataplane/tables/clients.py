@@ -52,7 +52,8 @@ class ClientCall(Row, line=False):
     request_size_distribution: Int32  # Or `FIXED_SIZE` or `FORWARDED_SIZE`, like the next field.
     response_size_distribution: Int32
     is_parallel_call: Int8  # Whether it runs at the same time as adjacent parallel calls.
-    calls_per_request: int  # How often the call is made for each request.
+    calls_per_request: Int32  # How often the call is made for each request.
+    callee_number: Int32  # Its column in `RunState.call_outcomes` from 1, or 0 if it is no call.
     url_route_index: Int32  # The target's route to request, or the first to draw from.
     url_route_count: Int32  # The number of routes to draw from. 0: no draw.
     url_route_weights_offset: Int32  # Cumulative, in units of 1 / `PROBABILITY_FIXED_POINT_SCALE`.

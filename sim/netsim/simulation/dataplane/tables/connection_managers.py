@@ -56,6 +56,8 @@ class ConnectionManager(Row):
     addresses: LinkedQueueHeadAndTail  # The last DNS answer. Entries: backend index.
     address_count: int
     next_dns_lookup_allowed_at_ps: Ps
+    # Whether its first lookup stands for one long ago, which holds no later one back.
+    predates_run: int
     is_dns_lookup_scheduled: int
     failed_dns_lookup_count: int  # Since the last answer.
 

@@ -28,6 +28,8 @@ from netsim.results.records.run_record import (
 MAX_TIME_SLICES = 64
 MIN_OUTAGE_DETECTION_BUCKET_WIDTH_PS = PS_PER_S // 10
 MAX_OUTAGE_BUCKETS = 65_536
+#: A cell of `RunState.call_outcomes` counts the failed calls from this bit on.
+FAILED_CALL_SHIFT = 32
 
 #: The outcome and finish time of a request that is still in flight when the run ends.
 IN_FLIGHT_SENTINEL = -1

@@ -65,6 +65,7 @@ from netsim.simulation.dataplane.tables.ids import (
     ThreadId,
     WorkloadId,
 )
+from netsim.simulation.dataplane.tables.request_stats import FAILED_CALL_SHIFT
 
 CONNECTION_REFUSAL_DELAY_PS = 50_000_000  # An idle node needs about 50 us to refuse a connection.
 BACKOFF_RANDOM_KEY = hash_name("backoff")
@@ -426,7 +427,14 @@ def free_request(run: RunState, request_id: RequestId, outcome: int) -> None:
     """Count a request as ended at its client, and free its row."""
     client = run.clients[run.requests[request_id].client_id]
     client.ended_count += 1
-    client.failed_count += outcome != RequestOutcome.COMPLETED
+    has_failed = outcome != RequestOutcome.COMPLETED
+    client.failed_count += has_failed
+    start_ps = run.requests[request_id].start_ps
+    is_probe = run.requests[request_id].url_route_index < 0
+    if client.call.callee_number and not is_probe and 0 <= start_ps < run.duration_ps:
+        row = start_ps // run.timeline.call_bucket_ps
+        cell = run.call_outcomes[row * run.timeline.callee_count + client.call.callee_number - 1]
+        cell[0] += 1 + (int(has_failed) << FAILED_CALL_SHIFT)
     if run.requests[request_id].counts_in_backend_load:
         primitives.call_unit(run, Event.leave_backend(request_id))
     if run.requests[request_id].held_bucket_id != NULL_ROW_INDEX:

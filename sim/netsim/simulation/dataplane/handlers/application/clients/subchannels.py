@@ -131,7 +131,9 @@ def resolve_channel_addresses(run: RunState, channel: ConnectionManager) -> bool
             index = find_backend_of_nth_dns_record(tables, list_id, index)
         primitives.append_queue_entry(run, channel.addresses, index)
     channel.address_count, channel.failed_dns_lookup_count = count, 0
-    channel.next_dns_lookup_allowed_at_ps = run.now_ps + client.resolver.dns_cache_ps
+    pause_ps = Ps(0) if channel.predates_run else client.resolver.dns_cache_ps
+    channel.next_dns_lookup_allowed_at_ps = run.now_ps + pause_ps
+    channel.predates_run = 0
     return True
 
 

@@ -35,6 +35,10 @@ def add_request_to_workload_totals(
         workload.goodput_bytes += size_bytes
     if run.requests[request_id].is_measured:
         record_finished_request(run, request_id, outcome, workload_id, size_bytes)
+    elif outcome != RequestOutcome.COMPLETED and primitives.is_in_measured_period(run):
+        request = run.requests[request_id]  # It began in the warm-up, and an event may have hit it.
+        if needs_reason(run, request, outcome) and workload_id == request.workload_id:
+            primitives.call_unit(run, Event.record_failed_request(request_id, outcome))
 
 
 def record_finished_request(
