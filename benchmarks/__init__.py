@@ -3,7 +3,7 @@
 - `scale` measures the commands that users wait for, and keeps the figures in `results.json`.
 - `interfaces` times every command and the Python API at three sizes, using `library_cases`.
 - `compare_simulators` compares netsim with the simulators in `peers/`, using `measure_case`.
-- `parallel` measures what workers and the cache of runs save, using `task_graph`.
+- `parallel` measures what workers and the cache of runs save.
 - `compare_event_loop` compares the event loops of two checkouts.
 - `cost_estimates` and `event_cost` measure what `data/run_costs.yaml` is fitted to.
 - `large_repository` and `trace_import` measure importers.

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import argparse
 import time
-from collections.abc import Hashable, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 from unittest import mock
@@ -20,10 +20,9 @@ import numpy as np
 from scipy.optimize import nnls
 
 import netsim
-from netsim.analysis.experiment.run_store import RunStore
+from netsim.analysis.experiment.run_store import Order, RunStore
 from netsim.results.records.run_record import RunRecord
 from netsim.simulation.runner.precompile import precompile_engine
-from netsim.simulation.runner.run import SimulationJob
 from netsim.simulation.runner.work import RunSize, measure_run
 
 
@@ -37,17 +36,18 @@ class TimedRun(NamedTuple):
 def time_runs(scenario: Path) -> list[TimedRun]:
     """Return every run of a scenario's default answer."""
     runs = []
-    count_run = RunStore.count_run
+    fetch_run = RunStore.fetch_run
     last_s = time.process_time()
 
-    def count_and_time(store: RunStore, job: SimulationJob, key: Hashable, run: RunRecord) -> None:
+    def fetch_and_time(store: RunStore, order: Order, likely: Sequence[Order] = ()) -> RunRecord:
         nonlocal last_s
-        count_run(store, job, key, run)
+        record = fetch_run(store, order, likely)
         now_s = time.process_time()
-        runs.append(TimedRun(measure_run(job.model, run), now_s - last_s))
+        runs.append(TimedRun(measure_run(order.job.model, record), now_s - last_s))
         last_s = now_s
+        return record
 
-    with mock.patch.object(RunStore, "count_run", count_and_time):
+    with mock.patch.object(RunStore, "fetch_run", fetch_and_time):
         netsim.run(scenario, effort="quick", execution=netsim.Execution(jobs=1, cache=False))
     return runs
 

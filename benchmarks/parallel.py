@@ -3,9 +3,8 @@
 Usage: python -m benchmarks.parallel [--eight] SCENARIO...
 
 Each scenario gets `netsim run -o DIR` with one job and with two, each from an empty cache, and then
-a repeat with `-v`. The time for eight workers is computed from the tasks of the second command.
-Those lack the runs that spare workers start ahead of a search. With `--eight`, the tasks therefore
-come from one more command, with eight jobs. The exit code is 1 if their results differ.
+a repeat with `-v`. With `--eight`, one more command has eight jobs. The exit code is 1 if their
+results differ.
 """
 
 from __future__ import annotations
@@ -17,14 +16,9 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections import defaultdict
 from pathlib import Path
 from typing import NamedTuple
 from unittest.mock import patch
-
-from benchmarks.task_graph import Recorder, compute_elapsed_s, iter_work
-
-COMPUTED_WORKERS = 8
 
 
 class Measurement(NamedTuple):
@@ -33,8 +27,6 @@ class Measurement(NamedTuple):
     elapsed_s: float
     cpu_s: float
     main_s: float
-    computed_s: float
-    cpu_s_by_section: dict[str, float]
     result: object
 
 
@@ -60,17 +52,14 @@ def compare(scenario: str, *, records_eight: bool) -> bool:
         repeat = measure(scenario, Path(folder, "two"), "--jobs", "2", "-v")
         wide = two
         if records_eight:
-            wide = measure(scenario, Path(folder, "eight"), "--jobs", str(COMPUTED_WORKERS))
-    print(f"{scenario}\n{'':12}Elapsed s     CPU s   of that, not in parallel")
+            wide = measure(scenario, Path(folder, "eight"), "--jobs", "8")
+    print(f"{scenario}\n{'':12}Elapsed s     CPU s   of that, in the main process")
     for name, each in (("One job", one), ("Two jobs", two), ("Repeat", repeat)):
         print(f"  {name:9}{each.elapsed_s:10.1f}{each.cpu_s:10.1f}{each.main_s:10.1f}")
-    shares = (f"{name} {x / one.cpu_s:.0%}" for name, x in one.cpu_s_by_section.items())
     is_equal = one.result == two.result == repeat.result == wide.result
     print(
         f"  Elapsed time, two jobs over one: {two.elapsed_s / one.elapsed_s:.2f}\n"
-        f"  The same for {COMPUTED_WORKERS} workers, computed: {wide.computed_s / one.cpu_s:.2f}\n"
         f"  CPU time, repeat over one job: {repeat.cpu_s / one.cpu_s:.2f}\n"
-        f"  CPU time of one job: {', '.join(shares)}\n"
         f"  Results: {'equal' if is_equal else 'DIFFERENT'}",
         flush=True,
     )
@@ -82,24 +71,10 @@ def _record(folder: str, *arguments: str) -> None:
 
     del os.environ["NETSIM_NO_CACHE"]
     sys.argv = ["netsim", "run", *arguments, "-o", folder]
-    recorder = Recorder()
-    recorder.install()
     # Another `NETSIM_CACHE_DIR` would also lack the compiled engine.
     with patch("netsim.simulation.runner.cache.get_cache_root", lambda: folder):
         run_command()
-    recorder.charge()
-    work = list(iter_work(recorder.root))
-    by_section = defaultdict[str, float](float)
-    for each in work:
-        by_section[each.section] += each.cpu_s
-    startup_s = max(recorder.startup_s.values(), default=0.0)
-    figures = {
-        "cpu_s": sum(os.times()[:4]),
-        "main_s": sum(each.cpu_s for each in work if each.place == "main"),
-        "computed_s": compute_elapsed_s(recorder.root, COMPUTED_WORKERS, startup_s),
-        "cpu_s_by_section": by_section,
-    }
-    print(json.dumps(figures))
+    print(json.dumps({"cpu_s": sum(os.times()[:4]), "main_s": time.process_time()}))
 
 
 def main() -> int:

@@ -266,8 +266,8 @@ def only_max_load() -> Iterator[None]:
     """End each answer after the max load and its range, which the later steps do not change."""
     from netsim.analysis.answer import plan
 
-    last = plan.STEPS.index(plan.CAPACITY_RANGE)
-    with mock.patch.object(plan, "STEPS", plan.STEPS[: last + 1]):
+    steps = plan.THRESHOLDS, plan.GUESSES, plan.MAX_LOAD, plan.CAPACITY_RANGE
+    with mock.patch.object(plan, "STEPS", steps):
         yield
 
 
@@ -276,5 +276,7 @@ def only_until_matrix() -> Iterator[None]:
     """End each answer after the failure matrix, without recommendations for it or for headroom."""
     from netsim.analysis.answer import plan
 
-    with mock.patch.object(plan, "STEPS", plan.STEPS[: plan.STEPS.index(plan.POSSIBLE_PROBLEMS)]):
+    kept = plan.PRESENT_PROBLEMS, plan.OTHER_VALUES
+    steps = [each for each in plan.STEPS if each not in plan.CHANGE_STEPS or each in kept]
+    with mock.patch.object(plan, "STEPS", steps):
         yield

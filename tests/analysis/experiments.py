@@ -6,7 +6,8 @@ from dataclasses import replace
 
 import pytest
 
-from netsim.analysis.experiment.effort import EFFORTS
+from netsim.analysis.experiment.allowances import Allowances, load_allowances
+from netsim.analysis.experiment.effort import load_budget_constants
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
@@ -23,6 +24,17 @@ def decide(scenario: Scenario, max_runs: int = 1) -> Evidence:
     return Runner().decide(hold(scenario), StoppingRule(min(4, max_runs), max_runs))
 
 
-def set_effort(monkeypatch: pytest.MonkeyPatch, **values: float) -> None:
-    for level, effort in EFFORTS.items():
-        monkeypatch.setitem(EFFORTS, level, replace(effort, **values))
+def allow(**values: float) -> Allowances:
+    return replace(load_allowances(), **values)
+
+
+def set_allowances(monkeypatch: pytest.MonkeyPatch, **values: float) -> None:
+    for name, value in values.items():
+        monkeypatch.setitem(vars(load_allowances()), name, value)
+
+
+def set_budget(monkeypatch: pytest.MonkeyPatch, budget_s: float) -> None:
+    """Give `quick` this much work, whatever the swarm and its verdict are."""
+    values = {"base_s": budget_s, "per_task_s": 0, "max_rows_s": 0, "verdict_fraction": 1e12}
+    for name, value in values.items():
+        monkeypatch.setitem(load_budget_constants(), name, value)

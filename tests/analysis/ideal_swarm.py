@@ -16,7 +16,7 @@ from typing import NamedTuple
 import numpy as np
 import pytest
 
-from netsim.analysis.experiment.run_store import RunStore
+from netsim.analysis.experiment.run_store import Order, RunStore
 from netsim.network.model.entities import Model, Task
 from netsim.results.records.histogram import BUCKET_COUNT, get_bucket_index
 from netsim.results.records.latency_components import COLUMN_BY_LATENCY_COMPONENT, COMPONENT_COUNT
@@ -27,7 +27,6 @@ from netsim.results.records.run_record import (
     WorkloadRecord,
 )
 from netsim.scenario.schema.root import Scenario
-from netsim.simulation.runner.run import SimulationJob
 from tests.helpers import PROFILE_YAML_BY_FILE
 from tests.results.made_up import S
 
@@ -72,15 +71,16 @@ def replace_simulator(monkeypatch: pytest.MonkeyPatch) -> None:
     last_model = None
     last_run = None
 
-    def fetch_run(store: RunStore, job: SimulationJob, index: int, *args: object) -> RunRecord:
+    def fetch_run(store: RunStore, order: Order, *args: object) -> RunRecord:
         nonlocal last_model, last_run
+        job = order.job
         scenario = job.model.scenario
         if scenario.operations or any(fault.at >= 0 for fault in scenario.faults):
-            return simulate(store, job, index, *args)
+            return simulate(store, order, *args)
         if job.model is not last_model:
             last_model = job.model
             last_run = _make_run(job.model)
-        return replace(last_run, seed=job.seed, replication=index)
+        return replace(last_run, seed=job.seed, replication=order.run_index)
 
     monkeypatch.setattr(RunStore, "fetch_run", fetch_run)
 

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 import netsim
-from netsim.analysis.experiment.effort import EFFORTS, Effort
-from netsim.analysis.failures.schedule import simulate_all_rows
+from netsim.analysis.failures.refinement import simulate_all_rows
+from tests.analysis.experiments import set_allowances, set_budget
 from tests.analysis.failures.test_light_rows import screen, simulate
 from tests.helpers import load_scenario_text
 
@@ -57,7 +57,8 @@ def test_task_that_is_overloaded_in_some_runs_does_not_pass(tmp_path: Path) -> N
 def test_only_an_unnamed_client_gets_a_second_max_load(
     keys: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, *, is_assumed: bool
 ) -> None:
-    monkeypatch.setitem(EFFORTS, "quick", Effort(cheap_step_s=100))
+    set_allowances(monkeypatch, cheap_step_s=100)
+    set_budget(monkeypatch, 500)
     scenario = load_scenario_text(POOLS % keys, tmp_path)
 
     summary = netsim.run(scenario, effort="quick", failure_matrix=False).summary

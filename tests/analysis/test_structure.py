@@ -27,7 +27,7 @@ DECISIONS_BY_OWNER = {
         "hold_peak",
     },
     "experiment/runner.py": {"RunCache", "Executor", "Runner"},
-    "experiment/run_store.py": {"SimulationJob"},
+    "experiment/run_store.py": {"SimulationJob", "Scheduler", "Bid"},
     "experiment/judging.py": {
         "Evidence",
         "judge",
@@ -61,3 +61,33 @@ def test_decisions_have_one_owner(owner: str, decisions: set[str]) -> None:
         if (made := decisions & list_decisions(file))
     }
     assert found == {owner: decisions}
+
+
+#: Who may read or say how much work there is room for. The last two only report it.
+READERS_BY_NAME = {
+    "simulate_replication": {"experiment/run_store.py"},
+    "limits_s": {"experiment/effort.py", "experiment/scheduler.py"},
+    "load_budget_constants": {"experiment/effort.py", "experiment/scheduler.py"},
+    "scheduler.work_s": {"progress.py", "run.py"},
+    "scheduler.budget_s": {"progress.py", "run.py"},
+}
+
+
+@cache
+def list_names(file: Path) -> set[str]:
+    """Return the names that a file uses, also with the name before their dot."""
+    names = set()
+    for node in ast.walk(ast.parse(file.read_text())):
+        if isinstance(node, ast.Name):
+            names.add(node.id)
+        elif isinstance(node, ast.Attribute):
+            owner = getattr(node.value, "attr", getattr(node.value, "id", ""))
+            names |= {node.attr, f"{owner.lstrip('_')}.{node.attr}"}
+    return names
+
+
+@pytest.mark.parametrize(("name", "readers"), READERS_BY_NAME.items(), ids=list(READERS_BY_NAME))
+def test_only_the_scheduler_decides_by_the_budget(name: str, readers: set[str]) -> None:
+    files = (file for file in ANALYSIS.rglob("*.py") if name in list_names(file))
+
+    assert {file.relative_to(ANALYSIS).as_posix() for file in files} == readers

@@ -10,7 +10,6 @@ import pytest
 
 import netsim
 from netsim.analysis.capacity.assumption_ranges import describe_guess
-from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import EVENT
@@ -22,6 +21,7 @@ from netsim.analysis.inputs.loading import loads
 from netsim.analysis.recommend.patch import Patcher
 from netsim.report.text.fix import render_fix_text
 from netsim.scenario.goals import Goals
+from tests.analysis.experiments import allow
 from tests.cli.helpers import invoke, invoke_json
 from tools.consistency.case import Case
 from tools.consistency.checking import run_check
@@ -306,7 +306,7 @@ nodes: {{n: {{role: manager}}}}
 services: {{w: {{replicas: 4, ports: ["80:80"], update_config: {{parallelism: {parallelism}}}}}}}
 load: {{u: {{from: outside, to: "w:80", rate: 20/s, connection: new}}}}
 """)
-    runner = Runner(effort=Effort(lossless_events=0))
+    runner = Runner(allowances=allow(lossless_events=0))
     base = Experiment(scenario)
     ((_, goal, _),) = iter_event_goals(runner, Goals(zero_downtime=True), runner.decide(base))
 
@@ -332,7 +332,7 @@ def test_expensive_update_combines_guesses_only_if_the_patch_leaves_several_open
     Path("stack.yml").write_text(f"services:\n  web: {json.dumps(web)}\n")
     inputs = netsim.Overrides(load_rps=5, nodes="1x2")
     patcher = Patcher(netsim.load("stack.yml", inputs), inputs)
-    runner = Runner(effort=Effort(lossless_events=lossless_events))
+    runner = Runner(allowances=allow(lossless_events=lossless_events))
     fixer = Fixer(patcher, Goals(zero_downtime=True), runner, lambda _: None)
 
     fixer.find_patch()

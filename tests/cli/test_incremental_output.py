@@ -9,7 +9,7 @@ from unittest import mock
 import pytest
 
 import netsim
-from netsim.analysis.experiment.run_store import RunStore
+from netsim.analysis.experiment.run_store import Order, RunStore
 from netsim.analysis.inputs.loading import loads
 from netsim.report.text.terminal import IncrementalRunText, render_run
 from netsim.results.result import ResultData
@@ -52,7 +52,7 @@ def render_pieces(scenario: Scenario, *, failure_matrix: bool = False) -> list[s
 def test_max_load_of_zero_comes_before_the_recommendations() -> None:
     overrides = {"services.web.work.io_wait": "50ms", "load.users.timeout": "40ms"}
 
-    *_, after_search, rest = render_pieces(loads(SMALL, overrides=overrides))
+    *_, after_search, rest = filter(None, render_pieces(loads(SMALL, overrides=overrides)))
 
     assert "CAPACITY" in after_search
     assert "RECOMMENDATIONS" in rest
@@ -60,7 +60,7 @@ def test_max_load_of_zero_comes_before_the_recommendations() -> None:
 
 @pytest.mark.full
 def test_thresholds_come_before_capacity_and_capacity_before_the_verdict() -> None:
-    after_runs, after_search, rest = render_pieces(loads(SMALL))
+    after_runs, after_search, rest = filter(None, render_pieces(loads(SMALL)))
 
     assert "THRESHOLDS" in after_runs
     assert after_search.split()[0] == "CAPACITY"
@@ -75,7 +75,7 @@ def test_ctrl_c_keeps_the_capacity_that_was_already_shown() -> None:
     progress = netsim.ProgressCallbacks(on_partial_result=interrupt_after_search)
     result = netsim.run(loads(SMALL), runs=2, effort="quick", progress=progress)
 
-    assert result.summary.capacity is not None
+    assert not result.summary.capacity.is_confirmed
     assert {"step": "figures"} in [warning.params for warning in result.warnings]
     assert {row.method for row in result.summary.failure_matrix} <= {"screened"}
 
@@ -103,7 +103,7 @@ def test_thresholds_come_first_whatever_the_verdict(overrides: dict[str, str]) -
 
 @pytest.mark.full
 def test_capacity_comes_before_the_failure_matrix() -> None:
-    *early, rest = render_pieces(loads(SMALL), failure_matrix=True)
+    *early, rest = filter(None, render_pieces(loads(SMALL), failure_matrix=True))
 
     assert "CAPACITY" in early[-1]
     assert "FAILURE MATRIX" in rest
@@ -123,10 +123,10 @@ def test_time_limit_ends_the_answer_with_what_is_known(*, is_verdict_known: bool
     def pass_the_limit(_: object) -> None:
         clock.monotonic = lambda: 61.0
 
-    def simulate(store: RunStore, job: object, index: int, *args: object) -> object:
-        if index == 2 and not is_verdict_known:
+    def simulate(store: RunStore, order: Order, *args: object) -> object:
+        if order.run_index == 2 and not is_verdict_known:
             pass_the_limit(None)
-        return fetch_run(store, job, index, *args)
+        return fetch_run(store, order, *args)
 
     fetch_run = RunStore.fetch_run
     with (

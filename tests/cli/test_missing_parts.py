@@ -52,7 +52,7 @@ def broken_limit(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def make_step(name: str, run: Callable[..., object]) -> Step:
-    return replace(MAX_LOAD, name=name, is_needed=lambda _: True, run=run, always_starts=True)
+    return replace(MAX_LOAD, name=name, is_needed=lambda _: True, run=run)
 
 
 def set_later_steps(monkeypatch: pytest.MonkeyPatch, *steps: Step) -> None:

@@ -10,7 +10,6 @@ import time
 from collections.abc import Iterator
 
 import netsim
-from netsim.analysis.experiment.effort import EFFORTS
 from netsim.analysis.inputs.loading import loads
 from netsim.core.harm_levels import HarmLevel
 from netsim.results.result import ResultData
@@ -20,15 +19,13 @@ from tools.consistency.large_swarms import Keys, generate_swarm
 from tools.consistency.long_run import describe_unmet, is_clear_failure, run_plain
 from tools.consistency.registry import Figure, Observation, consistency_check
 
-#: The runs of a threshold and the worst row may exceed the budget, so there is room for them.
-MAX_BUDGETS = 2
 SMALL_TASKS, SIZE_FACTOR, MAX_COST_FACTOR = 400, 4, 6
 ONE_JOB = netsim.Execution(jobs=1, cache=False)
 
 IS_COMPLETE = Figure(
     "a large swarm gets a max load, every row, and a recommendation or a reason", 0.9
 )
-IS_BOUNDED = Figure("its CPU time is at most twice the budget", 0.9)
+IS_BOUNDED = Figure("its work and its CPU time are within the budget", 0.9)
 LARGE_PASS_HOLDS = Figure("its PASS does not clearly fail in a plain run of 60 s")
 SCALES = Figure("four times the size costs at most six times the CPU time")
 
@@ -46,7 +43,7 @@ def list_gaps(result: ResultData) -> list[str]:
     if summary.failure_matrix_skipped:
         gaps.append("a figure for every row")
     is_major = worst.harm.rank <= HarmLevel.LASTING_OUTAGE.rank and not worst.lost_data
-    answers = (x.cures or x.reason for x in summary.problems)
+    answers = (x.cures or x.reason or x.untested_cure for x in summary.problems)
     if is_major and not any(answers):
         gaps.append("a recommendation, or the reason why there is none")
     return gaps
@@ -62,7 +59,7 @@ def check_large_budget(case: Case) -> Iterator[Observation]:
     gaps = list_gaps(result)
     yield IS_COMPLETE.observe(not gaps, gaps)
     detail = f"{cpu_s:.0f} s for {result.manifest.work_s:.0f} s of work"
-    yield IS_BOUNDED.observe(cpu_s <= MAX_BUDGETS * EFFORTS["quick"].budget_s, detail)
+    yield IS_BOUNDED.observe(max(cpu_s, result.manifest.work_s) <= result.manifest.budget_s, detail)
     if result.status == "pass":
         checks = run_plain(case.scenario, runs=1).thresholds
         holds = not any(map(is_clear_failure, checks))

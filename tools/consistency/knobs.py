@@ -9,10 +9,9 @@ from __future__ import annotations
 import json
 import random
 from collections.abc import Iterator
-from dataclasses import fields, replace
 from unittest.mock import patch
 
-from netsim.analysis.experiment.effort import EFFORTS, Effort
+from netsim.analysis.experiment.allowances import load_allowances
 from netsim.analysis.inputs.loading import loads
 from netsim.analysis.run import run
 from tools.consistency.case import Case
@@ -35,10 +34,9 @@ def _generate_swarm_with_limit(seed: int) -> Keys:
 def _draw_knobs(seed: int) -> Keys:
     rng = random.Random(seed)
     knobs = {}
-    for field in fields(Effort):
-        if field.type in ("int", "float"):
-            value = getattr(Effort, field.name) * 2 * (MIN_FACTOR / 2) ** rng.random()
-            knobs[field.name] = max(1, round(value)) if field.type == "int" else value
+    for name, usual in vars(load_allowances()).items():
+        value = usual * 2 * (MIN_FACTOR / 2) ** rng.random()
+        knobs[name] = max(1, round(value)) if name.endswith("_tasks") else value
     return {"knobs": knobs}
 
 
@@ -50,6 +48,6 @@ def check_knobs(case: Case) -> Iterator[Observation]:
     scenario = loads(json.dumps(case.document))
     knobs = case.draw(_draw_knobs)["knobs"]
     usual = run(scenario, effort="verdict").status
-    with patch.dict(EFFORTS, verdict=replace(EFFORTS["verdict"], **knobs)):
+    with patch.dict(vars(load_allowances()), knobs):
         other = run(scenario, effort="verdict").status
     yield KEEPS_VERDICT.observe({usual, other} != {"pass", "fail"}, f"{usual}, then {other}")

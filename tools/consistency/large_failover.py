@@ -14,9 +14,10 @@ from typing import Any, Literal, NamedTuple
 
 import numpy as np
 
-from netsim.analysis.answer.plan import MATRIX_STEPS, run_steps
+from netsim.analysis.answer.plan import MATRIX_STEPS, Agenda
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.needs import Need
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import Stopping
 from netsim.analysis.failures.series import CaseSeries
@@ -190,7 +191,7 @@ def iter_rows_with_long_runs(text: str) -> Iterator[tuple[FailureImpact, LongRun
         return
     size = RunSize.of_setup(runner.models.get(base.build()))
     answer = Answer(runner, base, size, verdict=[original])
-    run_steps(answer, MATRIX_STEPS)
+    Agenda(answer, MATRIX_STEPS).run(Need.DOUBT)
     rows = answer.build_summary().failure_matrix[:COMPARED_ROWS]
     for row, (_, series) in zip(rows, answer.screen_matrix().list_rows(), strict=False):
         if row.outcome != "not_simulated":  # Otherwise, it checks nothing.

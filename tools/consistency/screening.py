@@ -7,11 +7,10 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from unittest.mock import patch
 
 import netsim
-from netsim.analysis.experiment.effort import EFFORTS
+from netsim.analysis.experiment.allowances import load_allowances
 from netsim.analysis.inputs.loading import loads
 from netsim.results.schema.failure_matrix import FailureImpact
 from tools.consistency.case import Case
@@ -54,7 +53,7 @@ def check_screening(case: Case) -> Iterator[Observation]:
     """Check the light matrix of a scenario without its own events and thresholds."""
     omitted = ("faults", "operations", "thresholds")
     scenario = loads(json.dumps({k: v for k, v in case.document.items() if k not in omitted}))
-    with patch.dict(EFFORTS, {k: replace(x, rows_s=0) for k, x in EFFORTS.items()}):
+    with patch.dict(vars(load_allowances()), rows_s=0):
         rows = netsim.run(scenario, effort="quick").summary.failure_matrix
     full = netsim.run(scenario, effort="verdict", failure_matrix=True, seed=FULL_RUN_SEED)
     if rows and full.summary.failure_matrix:

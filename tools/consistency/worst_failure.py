@@ -8,12 +8,11 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
-from dataclasses import replace
 from itertools import count
 from typing import NamedTuple
 from unittest.mock import patch
 
-from netsim.analysis.experiment.effort import EFFORTS
+from netsim.analysis.experiment.allowances import load_allowances
 from netsim.analysis.inputs.loading import loads
 from netsim.analysis.run import run
 from netsim.core.time_units import PS_PER_S
@@ -132,7 +131,7 @@ def _count_failures(record: RunRecord, since_ps: int) -> tuple[float, float]:
 
 def answer_as_large(document: Keys) -> Summary:
     """Return the default answer without recommendations, with the light rows of a large swarm."""
-    with patch.dict(EFFORTS, quick=replace(EFFORTS["quick"], rows_s=0)):
+    with patch.dict(vars(load_allowances()), rows_s=0):
         return run(loads(json.dumps(document)), tries_changes=False).summary
 
 

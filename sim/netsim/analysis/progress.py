@@ -1,23 +1,18 @@
-"""Turns the work that is done, and that which the remaining steps expect, into one fraction."""
+"""Turns the work that is done, and the budget, into one fraction."""
 
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Sequence
-from contextlib import suppress
+from collections.abc import Callable
 from dataclasses import dataclass
 
-from netsim.analysis.answer.figures import FIGURES
-from netsim.analysis.answer.state import Answer
-from netsim.analysis.answer.step import Step
-from netsim.analysis.experiment.budget import spend
+from netsim.analysis.experiment.scheduler import Scheduler
 from netsim.analysis.first_estimate import FirstEstimate
 from netsim.results.result import ResultData
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import StepName
-from netsim.simulation.runner.work import load_unit_costs
 
-#: A step that exceeds its estimate is taken to have at least this part of its work left.
+#: A verdict that exceeds its estimate is taken to have at least this part of its work left.
 MIN_FRACTION_LEFT = 0.2
 #: The steps keep about this many workers busy, because most of their runs depend on earlier ones.
 MAX_BUSY_WORKERS = 2
@@ -32,12 +27,13 @@ class ProgressCallbacks:
 
     Attributes:
         on_progress: Receives the fraction of the work that is done, from 0 to 1.
-        on_step: Receives the name of each step of the answer when it begins.
+        on_step: Receives the name of a step of the answer whenever the work turns to it.
         on_compile: Receives the fraction of the engine that is compiled and the estimated seconds
             left. The engine is compiled only on first use.
-        on_forecast: Receives the estimated total time in seconds before the first run starts.
-        on_partial_result: Receives the result so far: once after the runs, and again with its
-            `summary.capacity`. Later steps only add to the summary.
+        on_forecast: Receives the estimated total time in seconds before the first run starts. With
+            a budget, that is the time for all of it, so a small swarm ends sooner.
+        on_partial_result: Receives the result so far: once after the runs, and again whenever
+            `summary.capacity` changes. That is final once it `is_confirmed`.
         on_estimate: Receives the demand model's figures before anything is simulated.
         on_row: Receives a row of the failure matrix after each of its runs, the number of rows
             that have a run, and the number of all rows.
@@ -56,32 +52,34 @@ class ProgressTracker:
     """Reports the fraction of an answer's work that is done. The fraction never falls.
 
     Args:
-        callbacks: Receive the fraction and the forecast.
-        answer: The answer, whose runner counts the work.
-        steps: All of its steps.
+        callbacks: Receive the fraction, the step and the forecast.
+        scheduler: Counts the work, and has the budget.
+        verdict_s: The expected work of the verdict, which is all of it if there is no budget.
     """
 
-    def __init__(self, callbacks: ProgressCallbacks, answer: Answer, steps: Sequence[Step]) -> None:
+    def __init__(
+        self, callbacks: ProgressCallbacks, scheduler: Scheduler, verdict_s: float
+    ) -> None:
         self._callbacks = callbacks
-        self._answer = answer
-        self._steps_left = list(steps)
+        self._scheduler = scheduler
+        self._verdict_s = verdict_s
+        self._step: StepName | None = None
         self._reported = 0.0
-        self._counted_s = 0.0
+        self._counted_s = scheduler.work_s
         self._counted_at_s = self._reported_at_s = time.perf_counter()
-        self._begin_step()
         self._report(0.0)
+        self.begin("thresholds")
 
     def report_forecast(self) -> None:
         """Report the expected wall-clock time of the whole answer."""
         if self._callbacks.on_forecast:
-            workers = min(self._answer.runner.executor.jobs, MAX_BUSY_WORKERS)
-            startup_s = load_unit_costs()["startup_s"]
-            self._callbacks.on_forecast(startup_s + self.expected_s / workers)
+            self._callbacks.on_forecast(estimate_wait_s(self._scheduler, self._total_s))
 
-    @property
-    def expected_s(self) -> float:
-        """The work that the remaining steps expect."""
-        return sum(self._expected_s)
+    def begin(self, step: StepName) -> None:
+        """Report the step whose run comes next."""
+        if step != self._step and self._callbacks.on_step:
+            self._callbacks.on_step(step)
+        self._step = step
 
     def update(self) -> None:
         """Report the progress during a run, whose work is counted only when it ends."""
@@ -89,38 +87,27 @@ class ProgressTracker:
         if now_s < self._reported_at_s + REPORT_INTERVAL_S:
             return
         self._reported_at_s = now_s
-        if self._answer.runner.ledger.total_s > self._counted_s:
-            self._counted_s = self._answer.runner.ledger.total_s
+        if self._scheduler.work_s > self._counted_s:
+            self._counted_s = self._scheduler.work_s
             self._counted_at_s = now_s
-        self._report(self._counted_s + now_s - self._counted_at_s)
+        done_s = self._counted_s + now_s - self._counted_at_s
+        least_s = done_s if self._scheduler.budget_s else (1 + MIN_FRACTION_LEFT) * done_s
+        self._report(min(MAX_OPEN_FRACTION, done_s / max(self._total_s, least_s)))
 
-    def finish_step(self) -> None:
-        """Go on to the next step, and estimate the remaining ones from what is now known."""
-        del self._steps_left[0]
-        self._begin_step()
-        self._report(self._step_started_s)
+    def finish(self) -> None:
+        """Report that nothing is left to do."""
+        self._report(1.0)
 
-    def _begin_step(self) -> None:
-        self._step_started_s = self._answer.runner.ledger.total_s
-        self._expected_s = list(map(self._estimate_work_s, self._steps_left))
-        if self._steps_left and self._callbacks.on_step:
-            self._callbacks.on_step(self._steps_left[0].name)
+    @property
+    def _total_s(self) -> float:
+        return max(self._scheduler.budget_s or 0.0, self._verdict_s)
 
-    def _estimate_work_s(self, step: Step) -> float:
-        with spend(step.share), suppress(Exception):  # `run_steps` asks again, and records it.
-            work_s = step.estimate_work_s(self._answer)
-            if step is FIGURES or step.name == "thresholds":
-                return work_s
-            return min(work_s, max(0.0, self._answer.runner.left_s))
-        return 0.0
-
-    def _report(self, done_s: float) -> None:
-        fraction = 1.0
-        if self._steps_left:
-            current_s, *later_s = self._expected_s
-            spent_s = done_s - self._step_started_s
-            left_s = max(current_s - spent_s, MIN_FRACTION_LEFT * spent_s) + sum(later_s)
-            fraction = min(MAX_OPEN_FRACTION, done_s / (done_s + left_s or 1))
+    def _report(self, fraction: float) -> None:
         self._reported = max(self._reported, fraction)
         if self._callbacks.on_progress:
             self._callbacks.on_progress(self._reported)
+
+
+def estimate_wait_s(scheduler: Scheduler, work_s: float) -> float:
+    """Return the wall-clock time of some work on the reference machine."""
+    return work_s / min(scheduler.executor.jobs, MAX_BUSY_WORKERS)

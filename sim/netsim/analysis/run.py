@@ -11,15 +11,15 @@ from dataclasses import replace
 from typing import Any
 
 from netsim.analysis.answer.capacity_range import CAPACITY_RANGE
+from netsim.analysis.answer.figures import FIGURES
 from netsim.analysis.answer.guesses import GUESSES
 from netsim.analysis.answer.incident import replay_incident, select_incident_steps
-from netsim.analysis.answer.plan import run_steps, select_steps
+from netsim.analysis.answer.plan import Agenda, select_steps
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.answer.thresholds import THRESHOLDS
 from netsim.analysis.answer.verdict_summary import summarize_verdict
-from netsim.analysis.experiment.budget import Share, spend
-from netsim.analysis.experiment.effort import get_effort
+from netsim.analysis.experiment.effort import plan_budget, read_effort
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.judging import judge_runs, list_reported_checks
@@ -87,7 +87,7 @@ def open_run(
     execution = execution or Execution()
     progress = progress or ProgressCallbacks()
     stopping = stopping or Stopping()
-    limits = get_effort(effort)
+    level = read_effort(effort)
     model = _load_model(scenario)
     incidents = [text for text in events if is_incident(text, model)]
     patterns = [parse_event_pattern(text, model) for text in events if text not in incidents]
@@ -110,7 +110,7 @@ def open_run(
     if runs is None and stopping == Stopping() and _has_nothing_to_judge(model.scenario, unknowns):
         runs = 1
     planned = read_stopping_rule(model.scenario, runs, stopping).runs
-    seeks_max_load = limits.level != "verdict" and not incidents
+    seeks_max_load = level != "verdict" and not incidents
     if progress.on_estimate and seeks_max_load and set(unknowns) <= {"load"}:
         estimate = estimate_capacity(model)
         if estimate:
@@ -125,26 +125,28 @@ def open_run(
         runs=planned,
         first_run=first_run,
         engine=chosen if engine == "auto" and model.scenario.workloads else engine,
-        effort=limits.level,
+        effort=level,
         failure_matrix=failure_matrix,
         events=tuple(events),
     )
-    limits = limits.for_tasks(len(model.tasks))
-    with open_runner(replace(execution, jobs=workers), limits, command.seed, chosen) as runner:
+    budget = plan_budget(level, cost.run_size)
+    execution = replace(execution, jobs=workers)
+    with open_runner(execution, command.seed, chosen, budget=budget) as runner:
         runner.models.add(model)
-        with stop_promptly(runner.stop), spend(Share.VERDICT):
+        with stop_promptly(runner.stop):
+            runner.count_work(load_unit_costs()["startup_s"])
             runner.count_calculations(model, CALCULATIONS_BEFORE_RUNS)
-            rule = runner.choose_rule(base, runs, stopping)
+            rule = runner.choose_rule(base, runs, stopping, is_plain=level == "verdict")
             run_size = _shorten(cost.run_size, runner.shorten(base, rule))
         runner.executor.call_time_s = run_size.work_s
         answer = Answer(
             runner, base, run_size, rule, bool(failure_matrix), patterns, progress.on_row
         )
         steps = select_steps(
-            limits, failure_matrix=failure_matrix, unknowns=unknowns, tries_changes=tries_changes
+            failure_matrix=failure_matrix, unknowns=unknowns, tries_changes=tries_changes
         )
         if incidents:
-            steps = select_incident_steps(limits, tries_changes=tries_changes)
+            steps = select_incident_steps(tries_changes=tries_changes)
         deadline_s = started_at_s + (stopping.max_time_s or math.inf)
         yield OpenRun(answer, command, steps, progress, deadline_s)
 
@@ -197,31 +199,41 @@ class OpenRun:
 
     def run_steps(self) -> ResultData:
         """Run the steps, and show each early part of the result. Ctrl-C keeps what is finished."""
-        steps_left = list(self._steps)
-        runner = self.answer.runner
-        tracker = ProgressTracker(self._progress, self.answer, steps_left)
+        answer = self.answer
+        runner = answer.runner
+        rule = answer.rule
+        verdict_s = (rule.runs if rule.needs_all_runs else rule.min_runs) * answer.run_size.work_s
+        tracker = ProgressTracker(self._progress, runner.scheduler, verdict_s)
         runner.on_progress = tracker.update
+        runner.scheduler.on_award = lambda figure: tracker.begin(figure.name)
         tracker.report_forecast()
         is_interrupted = runner.stop
         runner.stop = lambda: is_interrupted() or self._is_time_up()
-
-        def finish(step: Step) -> None:
-            steps_left.remove(step)
-            tracker.finish_step()
-            if step is THRESHOLDS:
-                self.finish_own_runs()
-            is_section = step in (GUESSES, CAPACITY_RANGE)
-            if self._progress.on_partial_result and is_section and CAPACITY_RANGE in self._steps:
-                self._progress.on_partial_result(self.build(has_matrix=False))
-
+        answer.on_max_load = self._show_partial_result
+        agenda = Agenda(answer, self._steps, self._finish_step)
         try:
             with stop_promptly(runner.stop):
-                run_steps(self.answer, self._steps, finish)
+                agenda.run()
         except Interrupted:
+            steps_left = agenda.list_open_steps()
             if self._is_time_up() and not is_interrupted():
                 return self._build_timed_out(steps_left)
-            return self.build_incomplete(*steps_left[:1])
+            return self.build_incomplete(*steps_left[:1] or [FIGURES])
+        tracker.finish()
         return self.build()
+
+    def _finish_step(self, step: Step) -> None:
+        if step is THRESHOLDS:
+            self.finish_own_runs()
+        is_final_range = step is CAPACITY_RANGE and self.answer.summary.range_per_s
+        if (step is GUESSES and not self.answer.version[0]) or is_final_range:
+            self._show_partial_result()
+
+    def _show_partial_result(self) -> None:
+        show = self._progress.on_partial_result
+        is_followed = CAPACITY_RANGE in self._steps and self.answer.runner.scheduler.budget_s
+        if show and is_followed and not self.answer.runner.stop():
+            show(self.build(has_matrix=False))
 
     def _is_time_up(self) -> bool:
         # The runs for a precision end by themselves, and keep their first batch.
@@ -316,7 +328,9 @@ class OpenRun:
             "precision": precision,
             "long_runs_reason": runner.long_runs_reason,
             "totals": Totals(runs=runner.runs, events=runner.events),
-            "work_s": load_unit_costs()["startup_s"] + runner.work_s,
+            "work_s": runner.scheduler.work_s,
+            "budget_s": runner.scheduler.budget_s,
+            "open_work_s": runner.scheduler.open_work_s,
         }
 
 

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 import typer
 
 from netsim.cli.errors import print_stderr
-from netsim.core.formatting import format_number
+from netsim.core.formatting import format_number, format_rough_duration
 
 if TYPE_CHECKING:
     from netsim.analysis.plan.result import PlanPoint
@@ -40,11 +40,6 @@ LABEL_BY_STEP = {
 def is_interactive() -> bool:
     """Return whether standard error is a terminal that can redraw lines."""
     return sys.stderr.isatty() and os.environ.get("TERM") != "dumb"
-
-
-def format_rough_duration(seconds: float) -> str:
-    """Format an uncertain duration to the nearest 10 seconds or minute: `40 s`, `3 min`."""
-    return f"{max(1, round(seconds / 10)) * 10} s" if seconds < 100 else f"{seconds / 60:.0f} min"
 
 
 class CompileProgress:
@@ -122,7 +117,7 @@ def show_progress(
     """
     from netsim.analysis.progress import ProgressCallbacks
     from netsim.report.presentation.failure_matrix import describe_finished_row
-    from netsim.report.text.estimate import render_estimate
+    from netsim.report.text.estimate import render_bracket, render_estimate
 
     def print_above_bar(text: str) -> None:
         if live is not None:
@@ -134,8 +129,8 @@ def show_progress(
     def print_partial(result: ResultData) -> None:
         if render_partial is None:
             return
-        if result.summary.capacity:
-            estimates.clear()  # The max load replaces it.
+        if capacity := result.summary.capacity:  # The max load replaces the estimate.
+            estimates[:] = [] if capacity.is_confirmed else [render_bracket(capacity)]
         if text := render_partial(result):
             print_above_bar(text)
 
@@ -164,7 +159,7 @@ def show_progress(
         line = Table.grid(padding=(0, 1))
         label = LABEL_BY_STEP.get(steps[-1], "Testing changes")
         line.add_row(label, ProgressBar(1.0, done, width=30), f"{done:4.0%}", time_left)
-        return Group(*estimates, *(rows if steps[-1] == "figures" else ()), line)
+        return Group(*estimates, *rows, line)
 
     def show_row(row: FailureImpact, done: int, total: int) -> None:
         rows.append(f"  {done} of {total}: {describe_finished_row(row)}")

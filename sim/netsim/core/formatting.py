@@ -145,3 +145,8 @@ def join_with_conjunction(
     if limit is not None and len(names) > limit:
         names[limit:] = [f"{len(names) - limit:,} more"]
     return f"{', '.join(names[:-1])} {conjunction} {names[-1]}" if names[1:] else "".join(names)
+
+
+def format_rough_duration(seconds: float) -> str:
+    """Format an uncertain duration to the nearest 10 seconds or minute: `40 s`, `3 min`."""
+    return f"{max(1, round(seconds / 10)) * 10} s" if seconds < 100 else f"{seconds / 60:.0f} min"

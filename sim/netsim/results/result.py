@@ -193,6 +193,11 @@ class ResultData(ResultModel):
         return self.manifest.interrupted
 
     @property
+    def is_cut_short(self) -> bool:
+        """Whether Ctrl-C or `--max-time` has ended the answer."""
+        return self.manifest.interrupted or self.manifest.timed_out
+
+    @property
     def warnings(self) -> list[Message]:
         """Problems that affect how far the numbers can be trusted."""
         return [each.detail for each in self.findings if each.kind.group == "simulation"]

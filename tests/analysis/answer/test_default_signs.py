@@ -10,11 +10,15 @@ import pytest
 from netsim.analysis.answer.defaults import table
 from netsim.analysis.answer.defaults.signs import UnwrittenKey
 from netsim.analysis.answer.other_values import OTHER_VALUES
+from netsim.analysis.answer.plan import Agenda
 from netsim.analysis.answer.state import Answer
-from netsim.analysis.experiment.effort import Effort
+from netsim.analysis.experiment.effort import Budget
+from netsim.analysis.experiment.needs import Need
+from netsim.analysis.experiment.runner import Runner
 from netsim.network.model.entities import Model
 from netsim.results.schema.outcome import Outcome
 from tests.analysis.capacity.trials import judge, make_check, make_trial, make_web, send, spend
+from tests.analysis.experiments import allow
 from tests.results.made_up import make_cause, make_model
 
 CHECK_KEY = "outside.load_balancer.healthcheck"
@@ -143,12 +147,13 @@ def test_default_stays_listed_unless_its_other_value_changes_less_than_a_quarter
     )
     (default,) = (each for each in table.DEFAULTS if each.name == "kept_connections")
     key = UnwrittenKey(("load", "users", "connection", "max_age"), "users")
-    runner = mock.Mock(effort=Effort(cheap_step_s=6), decide=lambda *_: after)
+    runner = Runner(allowances=allow(cheap_step_s=6), budget=Budget(last_need=Need.DETAIL))
+    runner.decide = lambda *_: runner.count_work(1) or after
     answer = Answer(runner, before.experiment, mock.Mock(work_s=run_s), verdict=[before])
     answer.defaults = [table.DefaultUse(default, (key,), "runs")]
     answer.update(workload="users")
 
-    OTHER_VALUES.run(answer)
+    Agenda(answer, [OTHER_VALUES]).run()
 
     found = [each.default.result for each in answer.build_summary().assumptions]
     assert [each and each.status for each in found] == statuses

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import get_args
 
 import pytest
@@ -12,10 +11,10 @@ from netsim.analysis.answer import plan
 from netsim.analysis.answer.defaults.table import DEFAULTS
 from netsim.analysis.answer.other_values import OTHER_VALUES
 from netsim.analysis.answer.thresholds import THRESHOLDS
-from netsim.analysis.experiment.effort import EFFORTS
 from netsim.analysis.inputs.loading import loads
 from netsim.report.text.terminal import render_run
 from netsim.results.schema.summary import DecisiveDefault, DefaultName
+from tests.analysis.experiments import set_allowances
 
 #: Traefik keeps sending requests to a task that has exited (traefik/traefik#1480).
 UPDATE = """
@@ -165,7 +164,7 @@ def test_default_whose_other_value_changes_nothing_is_dropped() -> None:
 @pytest.mark.slow
 @pytest.mark.usefixtures("_only_other_values")
 def test_expensive_alternative_is_only_named(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setitem(EFFORTS, "quick", replace(EFFORTS["quick"], cheap_step_s=0.001))
+    set_allowances(monkeypatch, cheap_step_s=0.001)
     result = netsim.run(loads(UPDATE), effort="quick")
     assert index_defaults(result)[STOP_KEY].result is None
     assert not result.summary.skipped_steps

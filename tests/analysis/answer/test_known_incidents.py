@@ -10,7 +10,7 @@ import netsim
 from netsim.analysis.answer import plan
 from netsim.analysis.inputs.loading import loads
 from netsim.results.schema.summary import Summary
-from tests.analysis.experiments import set_effort
+from tests.analysis.experiments import set_allowances, set_budget
 from tests.analysis.recommend.proposals import propose
 
 CASES = Path(__file__).parents[2] / "data" / "advice"
@@ -167,12 +167,13 @@ def test_full_conntrack_table_gets_a_larger_one() -> None:
     assert list(summary.recommendations[0].set) == ["nodes.box.sysctls.nf_conntrack_max"]
 
 
-def test_no_change_is_shown_if_no_run_can_test_it(monkeypatch) -> None:
-    set_effort(monkeypatch, budget_s=0)
+def test_change_that_no_run_can_test_is_named_without_a_gain(monkeypatch) -> None:
+    set_budget(monkeypatch, 1)
 
     summary = netsim.run(loads(SOCKETS), effort="quick", runs=1, failure_matrix=False).summary
 
     assert (summary.recommendations, "cure" in summary.skipped_steps) == ((), True)
+    assert list(summary.problems[0].untested_cure.set) == ["nodes.box.sysctls.nf_conntrack_max"]
 
 
 @pytest.mark.full
@@ -221,9 +222,9 @@ def test_health_check_comes_first_although_a_second_event_still_fails_requests()
 @pytest.mark.full
 def test_link_that_an_estimated_row_overloads_gets_a_faster_nic(monkeypatch) -> None:
     """The responses need 220 Mbit/s, which three links carry and two do not."""
-    steps = (plan.THRESHOLDS, plan.FIGURES, plan.POSSIBLE_PROBLEMS)
+    steps = (plan.THRESHOLDS, plan.FIGURES, plan.FIRST_ROW_CURE, plan.FURTHER_ROW_CURES)
     monkeypatch.setattr(plan, "STEPS", steps)
-    set_effort(monkeypatch, rows_s=0.01, cheap_step_s=0, cheap_runs_s=0.01)
+    set_allowances(monkeypatch, rows_s=0.01, cheap_step_s=0, cheap_runs_s=0.01)
 
     summary = netsim.run(loads(FULL_LINK), effort="quick", runs=1).summary
 

@@ -6,12 +6,12 @@ import pytest
 
 import netsim
 from netsim.analysis.answer.resource_limits import iter_calculated_crashes
-from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.network.demand.ranking import find_saturations
+from tests.analysis.experiments import allow
 
 SHOP = """netsim: 1
 duration: 3s
@@ -76,10 +76,10 @@ def test_each_group_gets_a_crash_before_any_gets_a_second() -> None:
         "services.web.replicas": 4,
         "services.web.ports": ["80:80"],
     }
-    runner = Runner(effort=Effort(ranked_tasks=2 * (6 + 5)))
+    runner = Runner(allowances=allow(ranked_tasks=2 * (6 + 5)))
     (peak,) = runner.list_peaks(Experiment(loads(SHOP, overrides=overrides)))
     model = build_model(peak.loaded)
 
-    crashes = iter_calculated_crashes(peak, model, runner.effort.ranked_tasks)
+    crashes = iter_calculated_crashes(peak, model, runner.allowances.ranked_tasks)
 
     assert [model.nodes[each.case.subject].group for each in crashes] == ["app", "data"]

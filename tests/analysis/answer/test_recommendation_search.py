@@ -10,29 +10,34 @@ from unittest import mock
 import pytest
 
 from netsim.analysis.answer import possible_problems, present_problems
-from netsim.analysis.answer.recommendations import Search, seek_recommendations
+from netsim.analysis.answer.advice import Advice, add_advice, explain_first_row
+from netsim.analysis.answer.plan import Agenda
+from netsim.analysis.answer.recommendations import ALTERNATIVES, Search, seek_recommendations
 from netsim.analysis.answer.state import Answer
-from netsim.analysis.experiment.effort import Effort
+from netsim.analysis.answer.step import Step
 from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.needs import Need, OutOfBudget
+from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.recommend.change import change_replicas
 from netsim.core.harm_levels import HarmLevel
 from netsim.core.messages import message
 from netsim.results.schema.failure_matrix import FailureImpact
-from netsim.results.schema.summary import Problem, Recommendation
+from netsim.results.schema.summary import Problem, Recommendation, Summary
 from tests.analysis.capacity.trials import judge, make_check, make_trial
 from tests.report.text.sample_results import make_matrix_row
 from tests.results.made_up import USERS, make_cause, make_model
 
 NO_CHANGE = message("summary.low_precision")
-UNTESTED = message("summary.rare_failure")
+ROW_CURES = possible_problems.FIRST_ROW_CURE, possible_problems.FURTHER_ROW_CURES
+HEADROOM = possible_problems.HEADROOM, possible_problems.ALL_HEADROOM
 
 
-def start_answer(**effort: Any) -> Answer:
-    """Return an answer with 100 s of work left."""
-    runner = SimpleNamespace(effort=Effort(**effort), runs=0, work_s=0, left_s=100)
-    runner.can_afford = lambda work_s: work_s <= 100
-    base = Experiment(make_model().scenario)
-    return Answer(runner, base, mock.Mock(work_s=1))
+def start_answer() -> Answer:
+    return Answer(Runner(), Experiment(make_model().scenario), mock.Mock(work_s=1))
+
+
+def run_steps(answer: Answer, *steps: Step, last_need: Need = Need.DETAIL) -> None:
+    Agenda(answer, steps).run(last_need)
 
 
 def make_fix(*keys: str, **fields: Any) -> Recommendation:
@@ -44,22 +49,23 @@ def seek(
     answer: Answer, iter_recommendations: Any, source: str = "thresholds", **fields: Any
 ) -> Problem:
     problem = Problem(source=source, harm=HarmLevel.LOST_RESERVE)
-    fields = {"work_s": 1, "untested": UNTESTED if "work_s" in fields else None} | fields
     seek_recommendations(
         answer, [Search(problem, iter_recommendations, lambda _: NO_CHANGE, **fields)]
     )
     return answer.summary.problems[-1]
 
 
-@pytest.mark.parametrize(("source", "count"), [("thresholds", 2), ("capacity", 2), ("fault", 1)])
-def test_only_a_problem_of_the_load_gets_alternative_recommendations(
+@pytest.mark.parametrize(("source", "count"), [("thresholds", 3), ("capacity", 3), ("fault", 1)])
+def test_only_a_problem_of_the_load_gets_alternatives_and_only_in_the_end(
     source: str, count: int
 ) -> None:
+    answer = start_answer()
     fixes = [make_fix(key) for key in ("seed", "runs", "duration")]
 
-    problem = seek(start_answer(max_recommendations=2), lambda _: fixes, source)
+    first = seek(answer, lambda _: fixes, source)
+    run_steps(answer, ALTERNATIVES, last_need=Need.PRECISION)
 
-    assert problem.cures == tuple(range(count))
+    assert (first.cures, answer.summary.problems[0].cures) == ((0,), tuple(range(count)))
 
 
 def test_change_that_an_earlier_one_includes_is_not_repeated() -> None:
@@ -67,26 +73,44 @@ def test_change_that_an_earlier_one_includes_is_not_repeated() -> None:
 
     fixes = make_fix("seed", "runs"), make_fix("seed", "duration"), make_fix("runs")
 
-    assert [answer.recommend(each) for each in fixes] == [0, 1, 0]
-    assert answer.summary.recommendations == fixes[:2]
+    assert [seek(answer, lambda _, x=each: [x]).cures for each in fixes] == [(0,), (1,), (0,)]
+    assert [x.set for x in answer.summary.recommendations] == [x.set for x in fixes[:2]]
 
 
-@pytest.mark.parametrize(
-    ("fields", "is_tried"),
-    [
-        ({"work_s": 99}, True),
-        ({"work_s": 101}, False),
-        pytest.param({"work_s": 9, "max_work_s": 8}, True, id="the first problem gets one trial"),
-        ({"work_s": 19, "max_work_s": 8}, False),
-    ],
-)
-def test_search_beyond_the_budget_is_skipped(fields: dict[str, Any], *, is_tried: bool) -> None:
+def end_search(note_progress: Any) -> Answer:
+    """Return an answer whose budget has ended a search with two proposals."""
     answer = start_answer()
+    answer.verdict = [mock.Mock(experiment=answer.base)]
+    proposals = [change_replicas("web", 1, count) for count in (2, 3)]
 
-    problem = seek(answer, lambda _: [make_fix("seed")], **fields)
+    def iter_recommendations(attempt: Any) -> Any:
+        note_progress(attempt, proposals)
+        raise OutOfBudget
 
-    expected = ((0,), ()) if is_tried else ((), ("cure",))
-    assert (problem.cures, answer.summary.skipped_steps) == expected
+    with pytest.raises(OutOfBudget):
+        seek(answer, iter_recommendations, propose=lambda: proposals)
+    return answer
+
+
+@pytest.mark.parametrize(("failed_trials", "replicas"), [(0, "2"), (1, "3")])
+def test_search_that_the_budget_ends_names_the_next_change_as_untested(
+    failed_trials: int, replicas: str
+) -> None:
+    answer = end_search(lambda attempt, x: [attempt.on_vain(each) for each in x[:failed_trials]])
+
+    (problem,) = answer.summary.problems
+    assert (problem.cures, problem.untested_cure.set) == ((), {"services.web.replicas": replicas})
+
+
+def test_search_that_the_budget_ends_keeps_the_last_step_that_it_can_describe() -> None:
+    def note_steps(attempt: Any, _: object) -> None:
+        for describe in (lambda: make_fix("seed"), mock.Mock(side_effect=OutOfBudget)):
+            attempt.on_step(describe)
+
+    summary = end_search(note_steps).summary
+
+    assert [each.set for each in summary.recommendations] == [{"seed": "2"}]
+    assert summary.problems[0].untested_cure is None
 
 
 def test_problem_lists_the_changes_that_have_a_veto() -> None:
@@ -95,24 +119,6 @@ def test_problem_lists_the_changes_that_have_a_veto() -> None:
     problem = seek(start_answer(), lambda attempt: attempt.on_veto(change, reason) or [])
 
     assert [(x.title, x.reason) for x in problem.untried_changes] == [(change.title, reason)]
-
-
-def test_only_the_first_search_may_use_all_of_the_share() -> None:
-    answer = start_answer()
-    spent_s = []
-
-    def try_in_vain(attempt: Any) -> list[Recommendation]:
-        while not attempt.stop():
-            attempt.on_try(change_replicas("web", 1, 2))
-            answer.runner.work_s += 10
-        spent_s.append(answer.runner.work_s)
-        return []
-
-    for _ in range(2):
-        answer.runner.work_s = 0
-        seek(answer, try_in_vain, "capacity")
-
-    assert spent_s == [100, 50]
 
 
 @pytest.mark.parametrize(("source", "is_named"), [("fault", True), ("capacity", False)])
@@ -130,16 +136,15 @@ def test_change_of_the_clients_is_named_last_and_not_recommended(
 def list_searched_rows(rows: list[tuple[str, str, int]], work_s: float = 1) -> dict[int, bool]:
     """Return which searched rows get a recommendation. A row is its kind, cause and failures."""
     answer = start_answer()
-    answer.matrix = mock.Mock(list_rows=lambda: [(0, mock.Mock())])
     problems = []
-    for index, (kind, code, failed) in enumerate(rows):
+    for kind, code, failed in rows:
         row = mock.Mock(kind=kind, harm=HarmLevel.BRIEF_OUTAGE, failed=mock.Mock(value=failed))
-        series = mock.Mock(row=row, peak=answer.base)
-        problems.append(possible_problems.RowProblem(index, series, make_cause(code)))
+        series = mock.Mock(row=row, peak=answer.base, runs=[])
+        problems.append(possible_problems.RowProblem(series, make_cause(code)))
+    answer.matrix = mock.Mock(list_rows=lambda: [(0, each.series) for each in problems])
 
-    def iter_recommendations(runner: Any, row: Any, _: object) -> Iterator[Recommendation]:
-        runner.runs += 1
-        runner.work_s += work_s
+    def iter_recommendations(_: Any, row: Any, attempt: Any) -> Iterator[Recommendation]:
+        attempt.on_try(change_replicas("web", 1, 2))
         yield make_fix(row.cause.code)
 
     with (
@@ -151,7 +156,7 @@ def list_searched_rows(rows: list[tuple[str, str, int]], work_s: float = 1) -> d
             estimate_search_work_s=lambda *_: work_s,
         ),
     ):
-        possible_problems.POSSIBLE_PROBLEMS.run(answer)
+        run_steps(answer, *ROW_CURES)
     return {each.failure_matrix_index: bool(each.cures) for each in answer.summary.problems}
 
 
@@ -175,7 +180,7 @@ def test_further_rows_share_six_seconds_unless_one_is_ten_times_worse(
 ) -> None:
     rows = [("node", "no_majority", 50), ("node", "overload", 9), ("update", "not_ready", failed)]
 
-    assert list_searched_rows(rows, work_s=4) == {0: True, 1: True, 2: is_solved}
+    assert list_searched_rows(rows, work_s=4) == dict.fromkeys(range(2 + is_solved), True)
 
 
 @pytest.mark.parametrize(
@@ -191,19 +196,19 @@ def test_further_rows_share_six_seconds_unless_one_is_ten_times_worse(
 def test_headroom_is_sought_if_it_is_tight_and_no_other_problem_matters_more(
     sustained: float, goal: str | None, level: str, *, is_sought: bool
 ) -> None:
-    answer = start_answer(level=level)
+    answer = start_answer()
     answer.update(recommendations=(make_fix("seed", goal=goal),) if goal else ())
     limit = mock.Mock(is_exceeded=False, is_outdated=False, found=mock.Mock(sustained=sustained))
     limit.suspects = [mock.Mock(cause_code="cpu", owner_name="node")]
     limit.summary.load_status = "ok" if sustained > 2 else "near_capacity"
+    limit.found.peaks = [answer.base]
     answer.limits = [limit]
 
     with mock.patch.multiple(
         possible_problems,
         iter_headroom_recommendations=lambda *_: [make_fix("runs")],
-        MAX_LOAD=mock.Mock(estimate_work_s=lambda _: 1),
     ):
-        possible_problems.POSSIBLE_PROBLEMS.run(answer)
+        run_steps(answer, *HEADROOM, last_need=Need.DETAIL if level == "quick" else Need.PRECISION)
 
     assert [(x.source, x.cause) for x in answer.summary.problems] == [
         ("capacity", "cpu")
@@ -375,6 +380,7 @@ def test_headroom_is_sought_for_a_swarm_that_is_too_small_without_a_zone(
     limit.suspects = [mock.Mock(cause_code="cpu", owner_name="node")]
     answer = start_answer()
     answer.matrix = mock.Mock(series=[series], list_rows=lambda: [(0, mock.Mock())])
+    limit.found.peaks = [answer.base]
     answer.limits = [limit]
     answer.update(**summary)
 
@@ -382,9 +388,8 @@ def test_headroom_is_sought_for_a_swarm_that_is_too_small_without_a_zone(
         possible_problems,
         list_row_problems=lambda _: [],
         iter_headroom_recommendations=lambda *_: [make_fix("runs")],
-        MAX_LOAD=mock.Mock(estimate_work_s=lambda _: 1),
     ):
-        possible_problems.POSSIBLE_PROBLEMS.run(answer)
+        run_steps(answer, *ROW_CURES, *HEADROOM)
 
     assert [each.source for each in answer.summary.problems] == ["capacity"] * is_sought
 
@@ -395,7 +400,7 @@ def test_rows_get_no_search_while_users_suffer_with_all_nodes_up() -> None:
     answer.matrix = mock.Mock(list_rows=lambda: [(0, worst)])
 
     with mock.patch.object(possible_problems, "list_row_problems") as list_problems:
-        possible_problems.POSSIBLE_PROBLEMS.run(answer)
+        run_steps(answer, *ROW_CURES, *HEADROOM)
 
     assert not list_problems.called
 
@@ -407,14 +412,20 @@ def test_first_step_does_not_count_as_one_of_the_recommendations() -> None:
 
 
 def test_minor_first_row_gets_a_reason_if_a_later_row_gets_a_recommendation() -> None:
-    answer = start_answer()
     first = FailureImpact.model_validate(make_matrix_row("worker-1", 1, 30))
-    answer.matrix = mock.Mock(list_rows=lambda: [(first, mock.Mock())])
     later = Problem(source="failure_matrix", harm=HarmLevel.BRIEF_OUTAGE, failure_matrix_index=1)
-    search = Search(later, lambda _: [make_fix("seed")], lambda _: None, work_s=1)
 
-    with mock.patch.object(possible_problems, "_iter_rows", return_value=[search]):
-        possible_problems.POSSIBLE_PROBLEMS.run(answer)
+    summary = explain_first_row(Summary(failure_matrix=(first,), problems=(later,)))
 
-    reasons = {x.failure_matrix_index: x.reason and x.reason.code for x in answer.summary.problems}
+    reasons = {x.failure_matrix_index: x.reason and x.reason.code for x in summary.problems}
     assert reasons == {0: "no_change.minor", 1: None}
+
+
+def test_advice_follows_its_row_when_a_later_run_moves_that() -> None:
+    problem = Problem(source="failure_matrix", harm=HarmLevel.BRIEF_OUTAGE)
+    advice = Advice(problem, [make_fix("seed")], series="crash")
+
+    summary = add_advice(Summary(), [advice], {"zone": 0, "crash": 1})
+
+    places = summary.problems[0], summary.recommendations[0]
+    assert [each.failure_matrix_index for each in places] == [1, 1]

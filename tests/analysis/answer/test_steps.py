@@ -33,7 +33,7 @@ def test_curve_gets_short_runs_at_the_fractions_of_the_max_load_that_it_lacks() 
     """Of 5, 8 and 2.5, only 8 is within a quarter of a load that was tested."""
     runner = FakeRunner(lambda _: 0)
 
-    curve.fill_curve(runner, make_max_load(10, 9.9), is_thorough=False)
+    curve.fill_curve(runner, make_max_load(10, 9.9))
 
     assert [(x.load_factor, x.length.duration_ps) for x in runner.asked] == [
         (5, pytest.approx(1.5 * S)),

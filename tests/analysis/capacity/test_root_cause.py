@@ -200,7 +200,8 @@ def test_latency_is_not_blamed_on_a_service_for_which_no_request_waits(
 
 def summarize(runner: Runner, found: MaxLoad) -> tuple[Summary, Sequence[str]]:
     with mock.patch.object(capacity_summary, "rank_limits", return_value=()):
-        limit = capacity_summary.explain_max_load(runner, found, Summary(load_rps=200))
+        bottlenecks = capacity_summary.find_bottlenecks(runner, found)
+        limit = capacity_summary.explain_max_load(runner, found, bottlenecks, Summary(load_rps=200))
     return limit.summary, [each.cause_code for each in limit.suspects]
 
 

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from netsim.results.schema.summary import Capacity
-from tests.analysis.experiments import set_effort
+from tests.analysis.experiments import set_allowances
 from tools.consistency.case import Case, run_until_max_load
 from tools.consistency.queues import QUEUES, ROUNDING
 
@@ -17,7 +17,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture(autouse=True)
 def _count_every_run_as_very_expensive(monkeypatch: pytest.MonkeyPatch) -> None:
-    set_effort(monkeypatch, load_s=0)
+    set_allowances(monkeypatch, load_s=0)
     monkeypatch.setenv("NETSIM_EFFORT", "quick")
 
 

@@ -13,7 +13,7 @@ from netsim.analysis.capacity.trial import get_trial
 from netsim.analysis.experiment import run_length
 from netsim.analysis.inputs.loading import loads
 from netsim.results.schema.summary import Summary
-from tests.analysis.experiments import decide, set_effort
+from tests.analysis.experiments import decide, set_allowances
 from tests.analysis.recommend.proposals import list_client_changes, relieve
 
 pytestmark = pytest.mark.slow
@@ -168,7 +168,7 @@ class TestRecommendationFigures:
 
     @pytest.mark.full
     def test_latency_is_left_out_if_repeating_all_runs_is_expensive(self, monkeypatch) -> None:
-        set_effort(monkeypatch, cheap_runs_s=0)
+        set_allowances(monkeypatch, cheap_runs_s=0)
 
         (recommendation,) = summarize_at(650).recommendations
 

@@ -17,6 +17,7 @@ from netsim.analysis.compare.row_diff import describe_lasting_harm, lacks_figure
 from netsim.analysis.compare.run import _compare_saved, _Gate
 from netsim.analysis.compare.side import Side
 from netsim.api.compare import Comparison
+from netsim.core.messages import message
 from netsim.core.stats.intervals import Estimate
 from netsim.results.result import ResultData
 from netsim.results.schema.base import SampledEstimate
@@ -303,9 +304,12 @@ def test_event_that_no_longer_finishes_is_undecided(old: dict[str, Any], *, is_o
     assert (comparison.regression, comparison.inconclusive) == (False, is_open)
 
 
-def add_runs(*results: ResultData, has_budget: bool = True, is_saved: bool = False) -> Mock:
+DOUBT = message("doubt.remaining")
+
+
+def add_runs(*results: ResultData, is_saved: bool = False) -> Mock:
     """Return the second side of a comparison, which records the runs that it was asked for."""
-    first, second = (Mock(Side, result=each, run=True, has_budget=has_budget) for each in results)
+    first, second = (Mock(Side, result=each, run=True) for each in results)
     first.run = not is_saved
     for side in (first, second):
         side.calculate_capacity_rps.return_value = None
@@ -314,27 +318,44 @@ def add_runs(*results: ResultData, has_budget: bool = True, is_saved: bool = Fal
 
 
 @pytest.mark.parametrize(
-    ("new", "has_budget", "totals"),
+    ("new", "totals"),
     [
-        ({"failed": [140]}, True, []),
-        ({"failed": [160]}, True, [3, 5, 10]),
-        ({"failed": [160]}, False, [3]),
-        ({"failed": [900]}, True, [3]),  # A regression is confirmed once.
-        ({"failed": [100], "outcome": "degraded"}, True, [3]),
-        ({"failed": [100], "method": "approximate"}, True, []),
-        ({"failed": [900], "method": "approximate"}, False, [1, 3]),
+        ({"failed": [140]}, []),
+        ({"failed": [160]}, [3, 5, 10]),
+        ({"failed": [900]}, [3]),  # A regression is confirmed once.
+        ({"failed": [100], "outcome": "degraded"}, [3]),
+        ({"failed": [100], "method": "approximate"}, []),
+        ({"failed": [100], "method": "approximate", "doubts": [DOUBT]}, [1]),
+        ({"failed": [900], "method": "approximate"}, [1, 3, 5, 10]),
     ],
 )
-def test_row_that_looks_worse_gets_more_runs(
-    new: dict[str, Any], totals: list[int], *, has_budget: bool
-) -> None:
+def test_row_that_looks_worse_gets_more_runs(new: dict[str, Any], totals: list[int]) -> None:
     before, after = with_rows(make_row(failed=[100])), with_rows(make_row(**new))
 
-    side = add_runs(before, after, has_budget=has_budget)
+    side = add_runs(before, after)
 
     calls = (call.args for call in side.repeat_rows.call_args_list)
     assert [total for rows, total in calls if rows] == totals
     side.add_own_runs.assert_not_called()
+
+
+@pytest.mark.parametrize("side", [0, 1])
+def test_row_in_doubt_on_either_side_leaves_the_comparison_inconclusive(side: int) -> None:
+    rows = [make_row(failed=[100], method="approximate") for _ in "ab"]
+    assert not compare_results(*map(with_rows, rows), ("a", "b")).inconclusive
+
+    rows[side] = make_row(failed=[100], method="approximate", doubts=[DOUBT])
+
+    assert compare_results(*map(with_rows, rows), ("a", "b")).inconclusive
+
+
+@pytest.mark.parametrize("side", [0, 1])
+def test_result_that_a_time_limit_has_cut_short_leaves_it_inconclusive(side: int) -> None:
+    results = [with_rows(make_row(failed=[100])) for _ in "ab"]
+    manifest = results[side].manifest.model_copy(update={"timed_out": True})
+    results[side] = results[side].model_copy(update={"manifest": manifest})
+
+    assert compare_results(*results, ("a", "b")).inconclusive
 
 
 def test_regression_of_a_row_with_three_runs_needs_no_more() -> None:
@@ -364,9 +385,7 @@ def test_undecided_latency_gets_more_runs_in_each_round() -> None:
 
 
 def test_exact_number_of_runs_is_kept_even_if_a_latency_is_undecided() -> None:
-    sides = [
-        Mock(Side, run=True, has_budget=True, calculate_capacity_rps=lambda: None) for _ in "ab"
-    ]
+    sides = [Mock(Side, run=True, calculate_capacity_rps=lambda: None) for _ in "ab"]
     for side, values_s in zip(sides, ([0.2, 0.21, 0.19], [0.18, 0.45, 0.3]), strict=True):
         samples = {"workloads.users.latency_s.p99": values_s}
         side.result = with_rows().model_copy(update={"samples": samples})
@@ -388,7 +407,8 @@ def test_approximate_row_alone_is_no_regression() -> None:
 
 def test_side_repeats_only_the_rows_that_it_is_asked_for() -> None:
     rows = screen("app-1"), screen("app-2"), screen("app-2", kind="update")
-    run = Mock(**{"answer.matrix.series": [Mock(row=row) for row in rows]})
+    run = Mock(**{"answer.matrix.series": [Mock(row=row, runs=[]) for row in rows]})
+    run.answer.runner.scheduler.call = lambda work, *_, **__: work()
     side = Side(with_rows(*rows), run)
 
     with patch("netsim.analysis.compare.side.simulate_in_full") as simulate:

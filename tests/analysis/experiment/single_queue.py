@@ -13,7 +13,7 @@ from unittest import mock
 
 import netsim
 from netsim.analysis.experiment import short_runs
-from netsim.analysis.experiment.effort import EFFORTS, Effort
+from netsim.analysis.experiment.allowances import load_allowances
 from netsim.scenario.schema.root import Scenario
 
 SINGLE_QUEUE = """netsim: 1
@@ -46,7 +46,7 @@ def count_covering_intervals(folder: Path, seeds: Iterable[int]) -> tuple[int, i
     covering = 0
     stopped_early = 0
     with (
-        mock.patch.dict(EFFORTS, verdict=Effort(level="verdict", large_scenario_events=0)),
+        mock.patch.dict(vars(load_allowances()), large_scenario_events=0),
         mock.patch.object(short_runs, "EXPENSIVE_EVENTS", 0),
     ):
         for seed in seeds:

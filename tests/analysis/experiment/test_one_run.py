@@ -14,7 +14,7 @@ from netsim.core.stats.intervals import Estimate
 from netsim.network.build import build_model
 from netsim.results.thresholds.verdict import judge_estimate_against_threshold
 from netsim.scenario.thresholds import parse_threshold
-from tests.analysis.experiments import set_effort
+from tests.analysis.experiments import set_allowances
 from tests.results import made_up
 
 # Two CPUs and 10 ms for each request have room for 200 req/s.
@@ -54,7 +54,7 @@ load:
 
 
 def run_as_large(monkeypatch: pytest.MonkeyPatch, overrides: dict[str, str]) -> netsim.Result:
-    set_effort(monkeypatch, large_scenario_events=0)
+    set_allowances(monkeypatch, large_scenario_events=0)
     return netsim.run(loads(SWARM, overrides=overrides), effort="verdict")
 
 
@@ -91,7 +91,7 @@ def test_one_run_never_passes_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_short_runs_pass_a_queue_only_if_its_consumers_keep_up(
     monkeypatch: pytest.MonkeyPatch, rps: int, *, passes: bool
 ) -> None:
-    set_effort(monkeypatch, large_scenario_events=0)
+    set_allowances(monkeypatch, large_scenario_events=0)
     monkeypatch.setattr(short_runs, "EXPENSIVE_EVENTS", 0)
     scenario = loads(QUEUE, overrides={"load.users.rate": f"{rps}/s"})
 
@@ -114,7 +114,7 @@ def test_short_runs_pass_a_queue_only_if_its_consumers_keep_up(
 def test_percentile_that_no_run_can_decide_ends_after_the_first(
     monkeypatch: pytest.MonkeyPatch, rate: str, threshold: str, status: str, runs: set[int]
 ) -> None:
-    set_effort(monkeypatch, large_scenario_events=0)
+    set_allowances(monkeypatch, large_scenario_events=0)
     text = f"{SWARM}  admin: {{from: outside, to: 'web:80', rate: {rate}}}\n"
     values = {"load.users.rate": "40/s", "thresholds": f"['{threshold}']"}
 

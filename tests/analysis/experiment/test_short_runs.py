@@ -19,7 +19,7 @@ from tests.analysis.experiment.single_queue import (
     count_covering_intervals,
     load_single_queue,
 )
-from tests.analysis.experiments import set_effort
+from tests.analysis.experiments import set_allowances
 from tests.helpers import SECOND_PS
 
 BUSY = """netsim: 1
@@ -105,7 +105,7 @@ QueueRunner = Callable[[dict[str, str]], netsim.Result]
 
 @pytest.fixture
 def run_queue(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> QueueRunner:
-    set_effort(monkeypatch, large_scenario_events=3e5)
+    set_allowances(monkeypatch, large_scenario_events=3e5)
     monkeypatch.setattr(runner, "EARLY_PRECISION", 0.9)
     monkeypatch.setattr(short_runs, "EXPENSIVE_EVENTS", 0)
     return lambda values: netsim.run(load_single_queue(tmp_path, values))

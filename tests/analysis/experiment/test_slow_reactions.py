@@ -6,12 +6,12 @@ import pytest
 
 import netsim
 from netsim.analysis.experiment import short_runs
-from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import Stopping
 from netsim.analysis.inputs.loading import loads
 from netsim.core.time_units import PS_PER_S
+from tests.analysis.experiments import allow
 
 pytestmark = pytest.mark.slow
 
@@ -48,7 +48,7 @@ def decide(values: dict[str, str]) -> tuple[float, object]:
     """Return the duration of the runs of a swarm that counts as large, and the reason for it."""
     overrides = {f"services.{key}": value for key, value in values.items()}
     base = Experiment(loads(SWARM, overrides=overrides))
-    runner = Runner(effort=Effort(large_scenario_events=1e5))
+    runner = Runner(allowances=allow(large_scenario_events=1e5))
     rule = runner.choose_rule(base, None, Stopping(expected="pass"))
     evidence = runner.decide(base, rule.at_most(1))
     return evidence.scenario.duration / PS_PER_S, runner.long_runs_reason

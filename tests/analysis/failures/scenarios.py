@@ -7,12 +7,16 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
-from netsim.analysis.answer.plan import MATRIX_STEPS, run_steps
-from netsim.analysis.answer.possible_problems import POSSIBLE_PROBLEMS
+from netsim.analysis.answer.plan import MATRIX_STEPS, Agenda
+from netsim.analysis.answer.possible_problems import (
+    FIRST_ROW_CURE,
+    FURTHER_ROW_CURES,
+)
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.capacity.trial import Trial
-from netsim.analysis.experiment.effort import EFFORTS
+from netsim.analysis.experiment.effort import Budget
 from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.needs import Need
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.inputs.loading import loads
 from netsim.core.errors import Interrupted
@@ -81,11 +85,11 @@ def run_without_recommendations(overrides: dict[str, Any] | None = None) -> Tria
 def simulate_matrix(
     overrides: dict[str, Any] | None = None, stop: Callable[[], bool] = lambda: False
 ) -> Summary:
-    runner = Runner(effort=EFFORTS["quick"])
+    runner = Runner(budget=Budget(last_need=Need.DETAIL))
     base = Experiment(loads(SHOP, overrides=overrides or {}))
     size = RunSize.of_setup(runner.models.get(base.build()))
     answer = Answer(runner, base, size, verdict=[runner.decide(base)])
     runner.stop = stop
     with suppress(Interrupted):
-        run_steps(answer, [*MATRIX_STEPS, POSSIBLE_PROBLEMS])
+        Agenda(answer, [*MATRIX_STEPS, FIRST_ROW_CURE, FURTHER_ROW_CURES]).run()
     return answer.build_summary().model_copy(update={"trials": runner.runs})

@@ -9,20 +9,24 @@ from functools import cache
 from typing import Any, NamedTuple
 
 from netsim.analysis.experiment.case import Case, Extent
-from netsim.analysis.experiment.effort import Effort
+from netsim.analysis.experiment.effort import Budget
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Event, Experiment
 from netsim.analysis.experiment.judging import judge_runs
+from netsim.analysis.experiment.needs import Need
 from netsim.analysis.experiment.observation import CaseRun
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
+from netsim.analysis.failures.doubts import DoubtLedger
 from netsim.analysis.failures.matrix import FailureMatrix
+from netsim.analysis.failures.refinement import MatrixRefinement
 from netsim.analysis.failures.series import CaseSeries
 from netsim.results.impact.outcome import ClientImpact, measure_client_impact
 from netsim.results.records.recovery_steps import RecoveryStep, Repair
 from netsim.results.records.run_record import RecoveryOutcome, RunRecord
 from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.thresholds import ThresholdResult
+from tests.analysis.experiments import allow
 from tests.analysis.failures.scenarios import load_timed_shop
 from tests.results import made_up
 
@@ -65,7 +69,7 @@ class ScriptedRunner(Runner):
 
     def decide(self, experiment: Experiment, rule: StoppingRule | None = None) -> Evidence:
         self.runs += 1
-        self.ledger.charge(1)
+        self.count_work(1)
         if not isinstance(experiment.event, Event):
             record = self.no_fault or made_up.make_busy_run()
             return judge_runs(experiment, self.models.get(experiment.build()), [record])
@@ -82,7 +86,7 @@ def make_base(values: dict[str, str]) -> Experiment:
 
 @cache
 def _screen(values: tuple[tuple[str, str], ...], *, only_updates: bool) -> FailureMatrix:
-    runner = ScriptedRunner(effort=Effort(screened_tasks=0))
+    runner = ScriptedRunner(allowances=allow(screened_tasks=0))
     base = make_base(dict(values))
     return FailureMatrix(runner, base, runner.decide(base), only_updates=only_updates)
 
@@ -92,15 +96,23 @@ def screen(
     script: Callable[[Case, int], Errors] | None = None,
     *,
     only_updates: bool = False,
-    **effort: Any,
+    budget: Budget | None = None,
+    **allowances: Any,
 ) -> FailureMatrix:
     """Return the matrix of the shop without any runs. The first run of each case costs 1 s."""
     matrix = copy(_screen(tuple((values or {}).items()), only_updates=only_updates))
     matrix.series = [replace(each, work_s=1) for each in matrix.series]
-    matrix.runner = ScriptedRunner(effort=Effort(**effort))
+    matrix.runner = ScriptedRunner(allowances=allow(**allowances), budget=budget)
+    matrix.ledger, matrix.stand_ins = DoubtLedger(), {}
     if script:
         matrix.runner.script = script
     return matrix
+
+
+def refine(matrix: FailureMatrix, last_need: Need = Need.DETAIL) -> None:
+    """Let the scheduler improve the rows, as an answer does."""
+    figures = MatrixRefinement(matrix).figures
+    matrix.runner.scheduler.run(lambda: figures, last_need)
 
 
 def find_series(matrix: FailureMatrix, target: str) -> CaseSeries:

@@ -14,7 +14,6 @@ from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.failures.extent import list_unrelated_workloads
 from netsim.analysis.failures.matrix import FailureMatrix
-from netsim.analysis.failures.schedule import simulate_all_rows
 from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.failures.validity import list_doubts
 from netsim.analysis.inputs.loading import loads
@@ -169,19 +168,6 @@ def test_update_leaves_out_the_workloads_that_do_not_reach_its_service() -> None
     updates = {x.case.subject: x for x in matrix.series if x.case.description.kind == "update"}
 
     assert [list_unrelated_workloads(updates[x]) for x in ("web", "api")] == [("staff",), ()]
-
-
-def test_kinds_of_event_take_turns_in_a_very_large_swarm() -> None:
-    matrix = screen()
-    by_kind = {each.case.description.kind: each.work_s for each in matrix.series}
-    budget_s = 2.1 * (by_kind["node"] + by_kind["update"])
-    matrix.runner.effort = replace(matrix.runner.effort, budget_s=budget_s, budget_tasks=1)
-
-    simulate_all_rows(matrix)
-
-    simulated = [each.case.description.kind for each in matrix.series if each.during]
-    assert {"node", "update"} <= set(simulated)
-    assert len(simulated) < len(matrix.series)
 
 
 BURSTS = """

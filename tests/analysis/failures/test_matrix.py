@@ -16,7 +16,7 @@ from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.thresholds import parse_threshold
-from tests.analysis.experiments import set_effort
+from tests.analysis.experiments import set_allowances
 from tests.analysis.failures.scenarios import PINNED_DB, RPS, SHOP, simulate_matrix
 from tests.answers import get_default_answer
 from tests.helpers import REPO_ROOT
@@ -26,7 +26,7 @@ from tools.examples import EXAMPLE_FILES
 
 @pytest.fixture(autouse=True)
 def skip_further_runs(monkeypatch: pytest.MonkeyPatch) -> None:
-    set_effort(monkeypatch, cheap_step_s=0)
+    set_allowances(monkeypatch, cheap_step_s=0)
 
 
 @cache

@@ -63,8 +63,8 @@ def test_sample_has_a_fifth_of_the_batches_and_some_nodes_of_each_kind() -> None
     ],
     ids=["kept address", "old task list", "counted attempts", "sessions"],
 )
-def test_event_runs_whole_if_a_step_leaves_something_behind(values: dict[str, str]) -> None:
-    assert choose(values) == [None, None]
+def test_sample_is_in_doubt_if_a_step_leaves_something_behind(values: dict[str, str]) -> None:
+    assert {each.is_additive for each in choose(values) if each} == {False}
 
 
 def simulate_both(label: str, **values: str):

@@ -21,7 +21,7 @@ from netsim.results.schema.failure_matrix import FailureImpact, Screening
 from netsim.results.schema.summary import Summary
 from netsim.results.thresholds.failure_matrix import evaluate_failure_matrix_threshold
 from netsim.scenario.thresholds import parse_threshold
-from tests.analysis.experiments import set_effort
+from tests.analysis.experiments import set_allowances
 from tools.consistency.screening import compare_rows
 
 # Zones a and b have two app nodes each, and c has one. web needs 1.8 CPUs.
@@ -74,7 +74,7 @@ def predict(overrides: dict[str, Any] | None = None) -> dict[str, Prediction]:
 @cache
 def run_as_large_matrix() -> netsim.Result:
     with pytest.MonkeyPatch.context() as patch:
-        set_effort(patch, rows_s=0)
+        set_allowances(patch, rows_s=0)
         return netsim.run(loads(ZONES), effort="quick")
 
 

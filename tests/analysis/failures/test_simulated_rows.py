@@ -8,7 +8,6 @@ from types import SimpleNamespace
 
 import pytest
 
-from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.recovery_watch import RECOVERY_CONFIRMATION_PERIOD_S
 from netsim.analysis.experiment.runner import Runner
@@ -21,6 +20,7 @@ from netsim.analysis.inputs.loading import loads
 from netsim.network.build import build_model
 from netsim.results.schema.availability import BudgetUse
 from netsim.results.schema.outcome import Outcome
+from tests.analysis.experiments import allow
 from tests.analysis.failures.scenarios import PINNED_DB, SHOP
 from tests.analysis.failures.scripted_matrix import ScriptedRunner
 from tests.analysis.failures.test_row_rules import make_check
@@ -37,7 +37,7 @@ VALUES = PINNED_DB | {
 
 
 def screen(values: dict[str, str], runner_type: type[Runner] = ScriptedRunner) -> FailureMatrix:
-    runner = runner_type(effort=Effort(screened_tasks=0))
+    runner = runner_type(allowances=allow(screened_tasks=0))
     base = Experiment(loads(SHOP, overrides=values))
     return FailureMatrix(runner, base, runner.decide(base))
 

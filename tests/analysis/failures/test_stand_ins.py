@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from dataclasses import replace
 
 import pytest
 
@@ -11,10 +10,12 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.failures.alike import number_designs
 from netsim.analysis.failures.matrix import FailureMatrix
-from netsim.analysis.failures.schedule import simulate_all_rows
+from netsim.analysis.failures.refinement import MatrixRefinement
+from netsim.analysis.failures.requested import simulate_in_full
 from netsim.analysis.inputs.loading import loads
 from netsim.results.schema.summary import Summary
 from netsim.scenario.replace import replace_values
+from tests.analysis.experiments import allow
 
 TENANTS = 6
 
@@ -73,22 +74,20 @@ def test_members_of_a_replica_set_never_stand_for_each_other():
 
 
 @pytest.mark.slow
-def test_every_service_is_in_a_row_with_a_figure():
-    runner = Runner()
+def test_update_without_a_run_has_that_of_a_busier_copy_as_its_stand_in():
+    runner = Runner(allowances=allow(rows_s=0))
     base = Experiment(write_tenants(optional=True))
     matrix = FailureMatrix(runner, base, runner.decide(base), only_updates=True)
-    runner.effort = replace(runner.effort, budget_s=1e-3)
+    MatrixRefinement(matrix)
 
-    simulate_all_rows(matrix)
+    simulate_in_full(matrix, matrix.list_shown())
 
     summary = matrix.add_to(Summary())
     rows = {row.target: row for row in summary.failure_matrix}
-    assert {row.method for row in rows.values()} <= {"simulated", "approximate"}
-    assert {name: len(row.equivalent) for name, row in rows.items()} == {
-        "db0": TENANTS - 2,
-        f"db{TENANTS - 1}": 0,
-        "web0": TENANTS - 1,
-    }
+    members = [name for row in rows.values() for name in (row.target, *row.equivalent)]
+    assert sorted(members) == sorted(base.system.services)
+    assert {row.method for row in rows.values()} == {"simulated"}
+    assert rows["db0"].equivalent == ("db1", "db2", "db3")
     assert rows["db0"].failed.value > 100
     assert rows[f"db{TENANTS - 1}"].failed.value == 0
     # The run of another tenant's update says nothing of this one's downtime.

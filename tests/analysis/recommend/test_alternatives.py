@@ -54,7 +54,6 @@ class Harm(Assessment):
 def list_recommendations(
     gains: dict[str, int],
     is_worth: Callable[[str], bool] = bool,
-    stop: Callable[[], bool] = lambda: False,
     *,
     starts_plain: bool = False,
 ) -> list[str]:
@@ -82,7 +81,7 @@ def list_recommendations(
         return name if is_worth(name) else None
 
     goals = {Objective(lambda base, _: [Evidence(base, [])], read, PROBE): None}
-    attempt = Attempt(stop, Mock())
+    attempt = Attempt(Mock())
     return list(
         iter_recommendations(
             Experiment(scenario), goals, attempt, recommend, None, starts_plain=starts_plain
@@ -122,10 +121,6 @@ def test_hardware_gets_its_turn_if_the_cheaper_change_is_not_worth_it() -> None:
     assert list_recommendations({"replicas": 10, "nodes": 10}, lambda name: name != "replicas") == [
         "nodes"
     ]
-
-
-def test_nothing_is_tried_once_the_budget_is_spent() -> None:
-    assert list_recommendations({"replicas": 10}, stop=lambda: True) == []
 
 
 @pytest.mark.parametrize(

@@ -279,7 +279,7 @@ def test_load_generator_is_changed_only_on_request(
 ) -> None:
     scenario = make_swarm(users=users)
     change = set_key(f"load.users.{key}", 3)
-    attempt = Attempt(lambda: False, Mock())
+    attempt = Attempt(Mock())
 
     assert (attempt.find_veto(scenario, change) is None) == is_admitted
     assert attempt._replace(may_edit_load=True).find_veto(scenario, change) is None

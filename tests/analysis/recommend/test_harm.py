@@ -73,7 +73,7 @@ from tests.analysis.recommend.small_swarm import (
 from tests.results import made_up
 from tests.results.made_up import USERS, S
 
-ATTEMPT = Attempt(lambda: False, lambda _: None)
+ATTEMPT = Attempt(lambda _: None)
 
 
 def parse_cause(text: str) -> Cause:
@@ -463,13 +463,14 @@ def make_row(kind: str = "node", failed: float = 500, *causes: str, **fields: An
 def test_row_that_recovers_is_minor_below_a_second_of_requests(
     failed: int, fields: dict[str, Any], *, is_first_update: bool, is_minor: bool
 ) -> None:
-    problem = RowProblem(0, make_row("node", failed, **fields), parse_cause("timeout"))
+    problem = RowProblem(make_row("node", failed, **fields), parse_cause("timeout"))
 
     assert problem.is_minor(is_first_update=is_first_update) == is_minor
     assert not problem._replace(misses_threshold=True).is_minor(is_first_update=is_first_update)
 
 
-def test_rows_that_miss_a_threshold_come_before_other_outages_and_lost_jobs() -> None:
+def test_rows_that_miss_a_threshold_come_before_other_outages_and_lost_jobs(monkeypatch) -> None:
+    monkeypatch.setattr(FailureImpact, "known_severity", 0)
     rows = [
         make_row(jobs=lose_jobs()),
         make_row(lost_data=("db",)),
@@ -482,7 +483,9 @@ def test_rows_that_miss_a_threshold_come_before_other_outages_and_lost_jobs() ->
         list_row_checks=lambda series: observe(value=2 if series is rows[2] else 0.5).checks,
     )
 
-    problems = [(x.row_index, x.cause.code, x.misses_threshold) for x in list_row_problems(matrix)]
+    problems = [
+        (rows.index(x.series), x.cause.code, x.misses_threshold) for x in list_row_problems(matrix)
+    ]
 
     outages = [(index, "timeout", index == 2) for index in (2, 0, 3, 4)]
     assert problems == [*outages, (0, "jobs_lost", False)]
@@ -490,7 +493,7 @@ def test_rows_that_miss_a_threshold_come_before_other_outages_and_lost_jobs() ->
 
 def test_rows_share_a_search_if_their_kind_cause_and_service_agree() -> None:
     def get_key(kind: str, cause: str) -> object:
-        return RowProblem(0, make_row(kind), parse_cause(cause)).key
+        return RowProblem(make_row(kind), parse_cause(cause)).key
 
     assert get_key("node", "timeout app-1") == get_key("zone", "timeout app-2")
     assert get_key("node", "jobs_lost") == get_key("update", "jobs_lost")
@@ -514,7 +517,7 @@ def test_row_without_a_fix_has_the_reason_of_a_major_cause(
     series = make_row(kind, 500, "timeout", f"undetected_node app-1 {share}")
     series.peak = Experiment(make_swarm(nodes=f"{{app: {{role: manager, count: {nodes}}}}}"))
 
-    problem = RowProblem(0, series, parse_cause("timeout"))
+    problem = RowProblem(series, parse_cause("timeout"))
 
     assert explain_unchanged_row(problem, [message("change.assume")]).code == reason
 
@@ -533,7 +536,7 @@ def test_lost_quorum_names_the_service_that_more_managers_cannot_move(
     series.peak = Experiment(make_swarm(api=api))
     series.screener.model = build_model(series.peak.system)
 
-    problem = RowProblem(0, series, parse_cause("no_majority"))
+    problem = RowProblem(series, parse_cause("no_majority"))
 
     assert explain_unchanged_row(problem, [message("change.assume")]).code == reason
 
@@ -564,7 +567,7 @@ def test_comparison_gets_all_runs_or_three_or_those_it_has(
     cheap_runs: int, runs: int | None
 ) -> None:
     runner = ScriptedRunner(lambda experiment, n: observe(base=experiment, runs=n))
-    runner.is_cheap_to_repeat = lambda known, runs=None: (runs or known.runs) <= cheap_runs
+    runner.measure_work_s = lambda known, runs=None: 2 * (runs or known.runs) / (cheap_runs or 0.5)
 
     fix = recommend(runner, observe(runs=5), change_replicas("web", 1, 2), observe(runs=2), None)
 
@@ -603,12 +606,12 @@ def test_fix_of_a_row_must_not_break_the_swarm_without_the_event(
     series.during = script(series.peak, 1)
     series.peak = replace(series.peak, event="none")
     series.screen.return_value = series.prediction.overload = None
-    problem = RowProblem(4, series, parse_cause("single_replica"))
+    problem = RowProblem(series, parse_cause("single_replica"))
 
     fixes = iter_row_recommendations(ScriptedRunner(script), problem, ATTEMPT)
 
-    places = [(x.goal, x.failure_matrix_index, x.failover_index) for x in fixes]
-    assert places == [("failure_matrix", 4, None)] * count
+    places = [(x.goal, x.failover_index) for x in fixes]
+    assert places == [("failure_matrix", None)] * count
 
 
 def test_row_that_leaves_a_threshold_missed_gets_a_recommendation_for_that_state(
@@ -625,7 +628,7 @@ def test_row_that_leaves_a_threshold_missed_gets_a_recommendation_for_that_state
 
     fix = next(
         iter_row_recommendations(
-            ScriptedRunner(script), RowProblem(2, series, parse_cause("threshold")), ATTEMPT
+            ScriptedRunner(script), RowProblem(series, parse_cause("threshold")), ATTEMPT
         )
     )
 

@@ -17,7 +17,6 @@ from unittest.mock import Mock
 import pytest
 
 import netsim
-from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import open_runner
 from netsim.analysis.inputs.loading import loads
@@ -98,7 +97,7 @@ def test_memory_limits_the_jobs_unless_they_are_given(
 ) -> None:
     monkeypatch.setenv("NETSIM_JOBS", "8")
     monkeypatch.setenv("NETSIM_MEMORY", memory)
-    with open_runner(netsim.Execution(jobs=asked), Effort(), 1, "fast") as runner:
+    with open_runner(netsim.Execution(jobs=asked), 1, "fast") as runner:
         runner.decide(Experiment(loads(SHOP)))
 
     assert runner.executor.jobs == jobs

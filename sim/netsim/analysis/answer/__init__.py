@@ -1,21 +1,22 @@
-"""The plan of `netsim run`: a list of steps, in order of priority, with shares of one budget.
+"""The answer of `netsim run`: steps and rows that bid for runs, in the order of their needs.
 
-| Step                | `verdict`     | `quick`                        | `full`                   |
-|---------------------|---------------|--------------------------------|--------------------------|
-| `thresholds`        | Until decided | The same                       | The same                 |
-| `redundancy`        | If required   | The same                       | The same                 |
-| `max_load`          |               | With its bottleneck            | Never with low precision |
-| `capacity_range`    |               | If some inputs are assumed     | The same                 |
-| `node_loss`         |               | If the nodes are assumed       | The same                 |
-| `figures`           |               | Every row, lighter if needed   | All at the full load     |
-| `present_problems`  |               | One recommendation for each    | Several for the verdict  |
-| `other_values`      |               | Of defaults, as far as it fits | All                      |
-| `possible_problems` |               | A recommendation for the worst | Several                  |
+| Need           | Steps                                                                          |
+|----------------|--------------------------------------------------------------------------------|
+| `VERDICT`      | `thresholds`, `guesses`, `redundancy`, and the rows that an option asks for    |
+| `HEADLINE`     | The calculated rows of `figures` and `node_loss`; the bracket of `max_load`    |
+| `OUTAGE`       | The first run of each row, as `failures/wants` says                            |
+| `CONFIRMATION` | The worst row at the full rate                                                 |
+| `ADVICE`       | `present_problems`, and the worst of the `possible_problems`                   |
+| `DOUBT`        | The rows that are in doubt                                                     |
+| `LOW_END`      | The confirmation of `max_load`, and `capacity_range`                           |
+| `DETAIL`       | Further cures, the `curve`, `other_values`, `saving`, and rows with a stand-in |
+| `PRECISION`    | Every row in full, alternative changes, and the steps above that take long     |
 
+`--effort verdict` ends after `VERDICT`, and `quick` after `DETAIL` or at its budget.
 Both kinds of problem go through the loop in `recommendations`.
 A step whose `requires` names an input that is only assumed is left out.
 
-Start with `plan`, which selects the steps and runs them. Each step is a module with a `Step`, and
+Start with `plan`, which gives the steps to the scheduler. Each step is a module with a `Step`, and
 adds its part to the `Answer` in `state`. `verdict_summary`, `capacity_summary` and `curve` turn
 evidence into those parts. docs/design.md has an overview.
 """

@@ -1,8 +1,7 @@
-"""Step 2, continued: finds how much the max load depends on the inputs that were assumed."""
+"""Finds how much the max load depends on the inputs that were assumed."""
 
 from __future__ import annotations
 
-from netsim.analysis.answer.max_load import estimate_trial_work_s
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.capacity.assumption_ranges import (
@@ -10,41 +9,33 @@ from netsim.analysis.capacity.assumption_ranges import (
     estimate_capacity_range,
     list_assumed_inputs,
 )
-from netsim.analysis.experiment.budget import Share
+from netsim.analysis.experiment.needs import Need
 from netsim.core.cause import CauseCode, has_trait
 from netsim.core.messages import message
 from netsim.results.metrics.cost_range import estimate_network_cpu
 from netsim.results.schema.summary import CapacityRange
 
-#: One trial confirms each end of the range.
-USUAL_TRIALS = 2
 #: The least ratio of the max loads on the fastest and the slowest kernel that widens the range. A
 #: search's own interval spans a ratio of about 1.1 to 1.2, so calibrating could not narrow less.
 MIN_KERNEL_SPREAD = 1.25
 
 
-def _estimate_work_s(answer: Answer) -> float:
-    calculations = count_range_calculations(answer.base.scenario)
-    if not calculations:
-        return 0.0
-    trials_s = USUAL_TRIALS * estimate_trial_work_s(answer)
-    return calculations * answer.run_size.calculation_work_s + trials_s
-
-
 def _run(answer: Answer) -> None:
-    _vary_assumed_inputs(answer)
-    _vary_kernel_costs(answer)
+    try:
+        _vary_assumed_inputs(answer)
+    finally:  # This needs no run.
+        _vary_kernel_costs(answer)
 
 
 def _vary_assumed_inputs(answer: Answer) -> None:
     runner = answer.runner
     found = answer.limits[-1].found
-    range_rps, effects = estimate_capacity_range(runner, found, answer.summary.load_rps or 0.0)
-    if range_rps is None:
-        return
     metrics = answer.original.metrics
     assert metrics is not None
     runner.count_calculations(metrics.model, count_range_calculations(answer.base.scenario))
+    range_rps, effects = estimate_capacity_range(runner, found, answer.summary.load_rps or 0.0)
+    if range_rps is None:
+        return
     assumptions = list_assumed_inputs(answer.base.system, effects)
     answer.update(range_per_s=range_rps, assumptions=tuple(assumptions))
 
@@ -78,9 +69,8 @@ def _vary_kernel_costs(answer: Answer) -> None:
 
 CAPACITY_RANGE = Step(
     name="capacity_range",
-    share=Share.MAX_LOAD,
+    need=Need.LOW_END,
     is_needed=lambda answer: bool(answer.limits),
-    estimate_work_s=_estimate_work_s,
     run=_run,
     requires=("cpu",),
 )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, NamedTuple
 
 from netsim.analysis.answer.curve import draw_curve
 from netsim.analysis.answer.resource_limits import rank_limits
@@ -28,17 +28,33 @@ from netsim.results.schema.summary import Capacity, LoadStatus, Summary
 from netsim.scenario.peaks import has_constant_load
 
 
-def explain_max_load(runner: Runner, found: MaxLoad, summary: Summary) -> CapacityLimit:
-    """Return a max load with its bottlenecks, and a copy of a summary that describes it."""
-    current = found.evidence[1.0]
-    load_rps = _find_load_rps(current, summary)
+class Bottlenecks(NamedTuple):
+    """What sets the max load, and what users suffer from at the current load."""
+
+    at_max_load: RootCause | None = None
+    at_current_load: RootCause | None = None
+
+
+def find_bottlenecks(runner: Runner, found: MaxLoad) -> Bottlenecks:
+    """Return the resources whose enlargement helps. That may add a failing load to `found`."""
     at_max_load = find_root_cause(runner, found)
+    return Bottlenecks(at_max_load, _find_current_problem(runner, found.evidence[1.0], at_max_load))
+
+
+def explain_max_load(
+    runner: Runner, found: MaxLoad, bottlenecks: Bottlenecks | None, summary: Summary
+) -> CapacityLimit:
+    """Return a max load and a copy of a summary that describes it. This simulates nothing.
+
+    `bottlenecks` is None if they have not been sought.
+    """
+    at_max_load, at_current_load = bottlenecks or Bottlenecks()
+    load_rps = _find_load_rps(found.evidence[1.0], summary)
     found = found.narrow()
-    at_current_load = _find_current_problem(runner, current, at_max_load)
     capacity = _describe_capacity(runner, found, at_max_load, load_rps)
     update = {
         "load_rps": load_rps,
-        "load_status": _classify_load_status(found, at_max_load),
+        "load_status": _classify_load_status(found, bottlenecks),
         "overload_reason": _explain_overload(found),
         "capacity": capacity,
         "curve": draw_curve(found, summary.workload),
@@ -112,6 +128,7 @@ def _describe_capacity(
         failed_rps=failed and found.measure_rps(failed, load_rps),
         failed_check=first_miss,
         saturated_rps=saturated and found.measure_rps(saturated, load_rps),
+        is_confirmed=found.is_confirmed,
         low_end_reason=found.low_end_reason,
         limit=explain_limit(found),
         limit_place=first_miss.place if first_miss else None,
@@ -141,11 +158,12 @@ def _describe_bottleneck(current: Evidence, cause: RootCause | None) -> dict[str
     }
 
 
-def _classify_load_status(found: MaxLoad, cause: RootCause | None) -> LoadStatus:
+def _classify_load_status(found: MaxLoad, bottlenecks: Bottlenecks | None) -> LoadStatus:
     factor = found.factor.value
     if factor is None:
         return "failing" if found.evidence[1.0].point_status == "fail" else "ok"
     if factor < 1:
-        return "overloaded" if factor and cause is not None else "failing"
+        has_other_cause = bottlenecks is not None and bottlenecks.at_max_load is None
+        return "overloaded" if factor and not has_other_cause else "failing"
     has_room = factor >= 1 / TARGET_UTILIZATION and not found.evidence[1.0].is_saturated
     return "ok" if has_room else "near_capacity"

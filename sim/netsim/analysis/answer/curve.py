@@ -18,12 +18,16 @@ REQUEST_FRACTION = 1 / 6
 MAX_LOAD_RATIO = 1.25
 
 
-def fill_curve(runner: Runner, found: MaxLoad, *, is_thorough: bool) -> None:
+def is_curve_costly(found: MaxLoad) -> bool:
+    """Return whether even short runs of a swarm take long."""
+    length = found.limiting_peak.length
+    return found.is_costly or bool(length and length.is_expensive())
+
+
+def fill_curve(runner: Runner, found: MaxLoad) -> None:
     """Add short runs below the max load to its evidence."""
     peak = found.limiting_peak
     if peak.length is None:
-        return
-    if (found.is_costly or peak.length.is_expensive()) and not is_thorough:
         return
     length = replace(
         peak.length, duration_ps=REQUEST_FRACTION * peak.length.duration_ps, hold_events=0

@@ -13,8 +13,8 @@ from dataclasses import replace
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.capacity.assumption_ranges import name_subject, predict_max_utilization
-from netsim.analysis.experiment.budget import Share
 from netsim.analysis.experiment.evidence import Evidence, find_worst
+from netsim.analysis.experiment.needs import Need
 from netsim.analysis.experiment.stopping import CHANGE
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
@@ -238,9 +238,7 @@ def _is_needed(answer: Answer) -> bool:
 
 GUESSES = Step(
     name="thresholds",
-    share=Share.VERDICT,
+    need=Need.VERDICT,
     is_needed=_is_needed,
-    estimate_work_s=lambda answer: 0.0,
     run=_run,
-    always_starts=True,
 )

@@ -12,14 +12,13 @@ from netsim.analysis.answer.present_problems import PRESENT_PROBLEMS
 from netsim.analysis.answer.state import Answer, add_causes
 from netsim.analysis.answer.step import Step
 from netsim.analysis.answer.thresholds import THRESHOLDS
-from netsim.analysis.experiment.budget import Share
-from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.experiment import select_held_peaks
 from netsim.analysis.experiment.incident_length import (
     IncidentWatcher,
     estimate_incident_times,
     list_open_events,
 )
+from netsim.analysis.experiment.needs import Need
 from netsim.analysis.experiment.recovery_watch import RECOVERY_CONFIRMATION_PERIOD_S
 from netsim.analysis.recommend.catalog import explain_lack_of_change
 from netsim.analysis.recommend.change import ScenarioChange
@@ -39,9 +38,6 @@ from netsim.scenario.incidents import list_incident_events, replace_events, with
 from netsim.scenario.problems import Problem as InputProblem
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
-
-#: The share of the budget after which no further change is started. A user is waiting.
-BUDGET_SHARE = 0.6
 
 
 def replay_incident(model: Model, texts: Sequence[str]) -> Scenario:
@@ -110,13 +106,11 @@ def _recommend(answer: Answer) -> None:
     answer.summary = add_causes(answer.summary, [cause])
     tried = list[ScenarioChange]()
     vetoes = dict[Message, Message]()
-    last_start_s = BUDGET_SHARE * answer.effort.budget_s - answer.run_size.work_s
 
     def note_veto(change: ScenarioChange, reason: Message) -> None:
         vetoes.setdefault(change.title, reason)
 
-    # The likeliest change gets its trial whatever that costs.
-    attempt = Attempt(lambda: bool(tried) and runner.work_s > last_start_s, tried.append, note_veto)
+    attempt = Attempt(tried.append, note_veto)
     workload = answer.summary.workload
     goal = create_event_goal(runner, answer.original, cause, index, attempt, workload)
     is_brief = goal.before.impact.outcome == "recovered"
@@ -142,29 +136,23 @@ def _recommend(answer: Answer) -> None:
     if not recommendations:
         reason = explain_lack_of_change(answer.base.scenario, causes, (x.title for x in tried))
         answer.update(problems=(problem.model_copy(update={"reason": reason}),))
-    if attempt.stop():
-        answer.skip("further_changes")
 
 
 RUN_LENGTH = Step(
     name="thresholds",
-    share=Share.VERDICT,
+    need=Need.ORDERED,
     is_needed=lambda answer: _needs_duration(answer.base.scenario),
-    estimate_work_s=lambda answer: answer.run_size.work_s,
     run=_fit_duration,
-    always_starts=True,
 )
 CHANGES = Step(
     name="event_fixes",
-    share=Share.RECOMMENDATIONS,
+    need=Need.ADVICE,
     is_needed=lambda answer: bool(_find_worst_harm(answer)) or PRESENT_PROBLEMS.is_needed(answer),
-    estimate_work_s=PRESENT_PROBLEMS.estimate_work_s,
     run=_recommend,
-    always_starts=True,
 )
 
 
-def select_incident_steps(effort: Effort, *, tries_changes: bool) -> list[Step]:
+def select_incident_steps(*, tries_changes: bool) -> list[Step]:
     """Return the steps for an incident. The max load and the failure matrix are not asked for."""
     steps = [RUN_LENGTH, THRESHOLDS, GUESSES]
-    return [*steps, CHANGES, OTHER_VALUES] if tries_changes and effort.level != "verdict" else steps
+    return [*steps, CHANGES, OTHER_VALUES] if tries_changes else steps

@@ -1,4 +1,4 @@
-"""Step 2: finds the max load and its bottleneck.
+"""Finds the max load and its bottleneck, and later confirms the low end of its range.
 
 A workload that fails at any load would hide the capacity for the others. Its checks are waived,
 and the search is repeated with its load.
@@ -6,77 +6,26 @@ and the search is repeated with its load.
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
 
-from netsim.analysis.answer.capacity_summary import explain_max_load
-from netsim.analysis.answer.curve import draw_curve, fill_curve
+from netsim.analysis.answer.advice import quote_max_load
+from netsim.analysis.answer.capacity_summary import Bottlenecks, explain_max_load, find_bottlenecks
+from netsim.analysis.answer.curve import draw_curve, fill_curve, is_curve_costly
 from netsim.analysis.answer.defaults.table import find_in_max_load
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.answer.verdict_summary import describe_load
+from netsim.analysis.capacity.acceptance import accept, widen
 from netsim.analysis.capacity.explain import list_failing_workloads
+from netsim.analysis.capacity.result import MaxLoad
 from netsim.analysis.capacity.search import LoadSearch
-from netsim.analysis.experiment.budget import FRACTIONS, Share
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.needs import ENDINGS, Need, OutOfBudget
 from netsim.analysis.experiment.rates import has_only_users_without_think_time
-from netsim.analysis.experiment.run_length import EXPENSIVE_EVENTS
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.recommend.load import CapacityLimit
-from netsim.results.schema.summary import Summary
-from netsim.results.thresholds import work_kinds
-
-#: A search for a large swarm has about this many runs, of about this length with their warm-up.
-USUAL_RUNS = 5
-USUAL_RUN_LENGTH_S = 16
-#: The search may use this part of its share. The rest is for the runs that name the bottleneck.
-SEARCH_FRACTION = 0.6
-
-
-def _is_needed(answer: Answer) -> bool:
-    has_requests = answer.summary.workload is not None
-    return has_requests and not has_only_users_without_think_time(answer.base.system)
-
-
-def estimate_trial_work_s(answer: Answer) -> float:
-    """Return the work of one run of a search, which is sized by its requests."""
-    size = answer.run_size
-    if work_kinds.needs_whole_warmup(answer.base.system):
-        return size.work_s
-    events = max(EXPENSIVE_EVENTS, size.events_per_s * USUAL_RUN_LENGTH_S)
-    return min(size.setup_work_s + answer.effort.hold_s, size.with_steady_load(events).work_s)
-
-
-def _estimate_work_s(answer: Answer) -> float:
-    return USUAL_RUNS * estimate_trial_work_s(answer)
-
-
-def _run(answer: Answer) -> None:
-    started_s = answer.runner.work_s
-    base = answer.original.experiment
-    summary = answer.summary
-    while summary.workload:
-        limit = _search(answer, base, summary)
-        if limit is None:
-            break
-        _add_limit(answer, limit)
-        failing = _list_workloads_that_hide_capacity(limit)
-        if not failing:
-            break
-        base = replace(base, waived=(*base.waived, *failing))
-        others = replace(base, event="none", left_out=base.waived).loaded
-        workload = describe_load(others, answer.verdict)["workload"]
-        summary = limit.summary.model_copy(
-            update={"workload": workload, "failing_workloads": base.waived}
-        )
-    if answer.limits:
-        last = answer.limits[-1]
-        fill_curve(answer.runner, last.found, is_thorough=answer.effort.is_thorough)
-        answer.update(curve=draw_curve(last.found, last.summary.workload))
-        # The max load says more about the balancing than the runs at the current load.
-        kept = [use for use in answer.defaults if use.default.in_balancing is None]
-        answer.defaults = kept + find_in_max_load(last.found)
-    answer.max_load_work_s = answer.runner.work_s - started_s
 
 
 def prepare_search(runner: Runner, base: Experiment, original: Evidence) -> LoadSearch | None:
@@ -87,25 +36,100 @@ def prepare_search(runner: Runner, base: Experiment, original: Evidence) -> Load
     peaks = runner.list_peaks(base, original)
     if not all(peak.length for peak in peaks):
         return None
-    effort = runner.effort
-    limit_s = runner.work_s + SEARCH_FRACTION * FRACTIONS[Share.MAX_LOAD] * effort.budget_s
-    return LoadSearch(runner, peaks, stop=lambda: runner.work_s > limit_s, base=base)
+    return LoadSearch(runner, peaks, wide_after_s=runner.allowances.bracket_s)
 
 
-def _search(answer: Answer, base: Experiment, summary: Summary) -> CapacityLimit | None:
-    search = prepare_search(answer.runner, base, answer.original)
-    if search is None:
-        return None
-    found = search.run(answer.verdict)
-    return explain_max_load(answer.runner, found, summary)
+class _Limit:
+    """One search for a max load, which publishes each stage in its place among `Answer.limits`."""
+
+    def __init__(self, answer: Answer, base: Experiment, search: LoadSearch) -> None:
+        self._answer = answer
+        self._base = base
+        self._search = search
+        self._index = len(answer.limits)
+        self._bottlenecks: Bottlenecks | None = None
+        self._proposed: MaxLoad | None = None
+
+    def find(self) -> CapacityLimit:
+        """Bracket the max load, and name its bottleneck."""
+        answer = self._answer
+        try:
+            self._proposed = self._search.run(answer.verdict)
+            self._bottlenecks = find_bottlenecks(answer.runner, self._proposed)
+        except ENDINGS:
+            if known := self._proposed or self._search.recall():
+                self._publish(widen(known, answer.verdict))
+            raise
+        return self._publish(widen(self._proposed, answer.verdict))
+
+    def refine(self) -> None:
+        """Confirm the low end, draw the curve, and in the end narrow a bracket that is wide."""
+        runner = self._answer.runner
+        assert self._proposed is not None
+        runner.set_need(Need.LOW_END)
+        found = self._confirm(self._proposed)
+        runner.set_need(Need.PRECISION if is_curve_costly(found) else Need.DETAIL)
+        try:
+            fill_curve(runner, found)
+        finally:
+            self._answer.update(curve=draw_curve(found, self._answer.summary.workload))
+        if found.bracket.end_reason == "wide":
+            runner.set_need(Need.PRECISION)
+            narrow = replace(self._search, wide_after_s=None).run(self._answer.verdict)
+            narrow.evidence = found.evidence | narrow.evidence
+            self._confirm(narrow)
+
+    def _confirm(self, proposed: MaxLoad) -> MaxLoad:
+        answer = self._answer
+        return self._publish(accept(answer.runner, self._base, proposed, answer.verdict)).found
+
+    def _publish(self, found: MaxLoad) -> CapacityLimit:
+        answer = self._answer
+        old = answer.summary.capacity
+        limit = explain_max_load(answer.runner, found, self._bottlenecks, answer.summary)
+        answer.limits[self._index :] = [limit]
+        answer.summary = limit.summary
+        # Waiving a workload's checks does not change whether the whole load is sustained.
+        whole = answer.limits[0].summary
+        answer.update(load_status=whole.load_status, overload_reason=whole.overload_reason)
+        if old and (new := limit.summary.capacity):
+            for key, advice in list(answer.advice.items()):
+                answer.advise(key, quote_max_load(advice, old, new))
+        if not old or self._index:
+            # The max load says more about the balancing than the runs at the current load.
+            kept = [
+                x
+                for x in answer.defaults
+                if x.default.in_balancing is None and x.decides != "max_load"
+            ]
+            answer.defaults = kept + find_in_max_load(limit.found)
+        answer.announce_max_load()
+        return limit
 
 
-def _add_limit(answer: Answer, limit: CapacityLimit) -> None:
-    answer.limits.append(limit)
-    answer.summary = limit.summary
-    # Waiving a workload's checks does not change whether the whole load is sustained.
-    whole = answer.limits[0].summary
-    answer.update(load_status=whole.load_status, overload_reason=whole.overload_reason)
+def _is_needed(answer: Answer) -> bool:
+    if answer.limits or answer.summary.workload is None:
+        return False
+    return not has_only_users_without_think_time(answer.base.system)
+
+
+def _run(answer: Answer) -> None:
+    base = answer.original.experiment
+    last = None
+    while search := prepare_search(answer.runner, base, answer.original):
+        last = _Limit(answer, base, search)
+        failing = _list_workloads_that_hide_capacity(last.find())
+        if not failing:
+            break
+        base = replace(base, waived=(*base.waived, *failing))
+        others = replace(base, event="none", left_out=base.waived).loaded
+        workload = describe_load(others, answer.verdict)["workload"]
+        if workload is None:
+            break
+        answer.update(workload=workload, failing_workloads=base.waived)
+    if last:
+        with suppress(OutOfBudget):  # `Capacity.is_confirmed` says what is missing.
+            last.refine()
 
 
 def _list_workloads_that_hide_capacity(limit: CapacityLimit) -> list[str]:
@@ -120,11 +144,5 @@ def _list_workloads_that_hide_capacity(limit: CapacityLimit) -> list[str]:
 
 
 MAX_LOAD = Step(
-    name="max_load",
-    share=Share.MAX_LOAD,
-    is_needed=_is_needed,
-    estimate_work_s=_estimate_work_s,
-    run=_run,
-    always_starts=True,
-    requires=("cpu",),
+    name="max_load", need=Need.HEADLINE, is_needed=_is_needed, run=_run, requires=("cpu",)
 )

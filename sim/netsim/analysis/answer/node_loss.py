@@ -1,10 +1,10 @@
-"""Step 4 if the nodes are unknown: says what the loss of its node does to each service."""
+"""If the nodes are unknown, says what the loss of its node does to each service."""
 
 from __future__ import annotations
 
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
-from netsim.analysis.experiment.budget import Share
+from netsim.analysis.experiment.needs import Need
 from netsim.analysis.failures.by_service import list_rows_by_service
 
 
@@ -14,9 +14,7 @@ def _run(answer: Answer) -> None:
 
 NODE_LOSS = Step(
     name="figures",
-    share=Share.FAILURES,
+    need=Need.HEADLINE,
     is_needed=lambda answer: not answer.simulates_nodes,
-    estimate_work_s=lambda answer: 0.0,
     run=_run,
-    always_starts=True,
 )

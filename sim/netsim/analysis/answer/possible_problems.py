@@ -1,35 +1,39 @@
-"""Step 6: lists the problems that a failure or more load would cause, and recommends changes."""
+"""Lists the problems that a failure or more load would cause, and recommends changes.
+
+The cure for the worst row is the only urgent one. The second cause, the worst update, and harm to
+jobs and sessions follow as details, if their searches are cheap or their rows are far worse.
+"""
 
 from __future__ import annotations
 
-import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from functools import partial
-from itertools import islice
+from itertools import chain, islice
 
-from netsim.analysis.answer.max_load import MAX_LOAD, estimate_trial_work_s
 from netsim.analysis.answer.recommendations import Search, seek_recommendations
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
-from netsim.analysis.experiment.budget import Share
+from netsim.analysis.experiment.needs import Need
 from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.recommend.catalog import explain_lack_of_change
+from netsim.analysis.recommend.change import ScenarioChange
 from netsim.analysis.recommend.load import CapacityLimit, iter_headroom_recommendations
 from netsim.analysis.recommend.matrix_rows import (
     RowProblem,
     estimate_search_work_s,
     explain_unchanged_row,
-    explain_unsearched_row,
     iter_row_recommendations,
     list_row_problems,
+    propose_row_changes,
 )
+from netsim.analysis.recommend.search import Attempt
 from netsim.core.criteria import BUSY_UTILIZATION, MIN_FAR_WORSE_RATIO
 from netsim.core.harm_levels import HarmLevel
 from netsim.core.messages import Message
-from netsim.results.schema.summary import Problem
+from netsim.results.schema.summary import Problem, Recommendation
 
-#: Before the rows are known, a search is expected to cost as much as this many trials.
-USUAL_TRIALS = 4
+#: The causes of outages that get a search, apart from the worst update: at first, and in the end.
+MAX_OUTAGES, MAX_OUTAGES_IN_THE_END = 2, 6
 
 
 def _list_rows(answer: Answer) -> list[RowProblem]:
@@ -52,38 +56,100 @@ def _is_wanted(row: RowProblem, tried: Sequence[RowProblem], max_outages: int) -
     return not row.is_outage or (has_room and not row.is_minor(is_first_update=is_first_update))
 
 
-def _iter_rows(answer: Answer) -> Iterator[Search]:
-    """Yield a search for each cause.
+def _list_tried(answer: Answer) -> list[RowProblem]:
+    """Return the problems that have had a search. One without a proposal does not count."""
+    return [row for row, runs in answer.searched_rows.items() if runs]
 
-    After one recommendation, further searches share a small budget, unless a row is far worse.
-    """
-    runner = answer.runner
-    effort = answer.effort
-    tried = list[RowProblem]()
-    max_improved = None
-    is_explained = False
-    further_s = math.inf if effort.is_thorough else effort.cheap_step_s
+
+def _iter_unsearched(answer: Answer, max_outages: int) -> Iterator[RowProblem]:
+    searched = {row.key for row in answer.searched_rows}
+    tried = _list_tried(answer)
     for row in _list_rows(answer):
-        if not _is_wanted(row, tried, effort.max_rows_with_recommendations):
-            continue
-        is_major = max_improved is None or row.failed > MIN_FAR_WORSE_RATIO * max_improved
-        runs = runner.runs
-        started_s = runner.work_s
-        yield Search(
-            row.describe(),
-            partial(iter_row_recommendations, runner, row),
-            (lambda _: None) if is_explained else partial(explain_unchanged_row, row),
-            estimate_search_work_s(runner, row),
-            max_work_s=math.inf if is_major else further_s,
-        )
-        if not is_major:
-            further_s -= runner.work_s - started_s
-        is_explained |= not row.is_external  # An external outage hides none of the swarm's own.
-        # Otherwise it had no proposal to try.
-        if runner.runs > runs or "failure_fix" in answer.summary.skipped_steps:
-            tried.append(row)
-        if answer.summary.problems[-1].cures:
-            max_improved = max(max_improved or 0.0, row.failed)
+        if row.key not in searched and _is_wanted(row, tried, max_outages):
+            yield row
+
+
+def _find_first(answer: Answer) -> RowProblem | None:
+    """Return the worst problem that a change may help, unless it has had its search."""
+    tried = {row.key for row in _list_tried(answer)}
+    searched = {row.key for row in answer.searched_rows}
+    for row in _list_rows(answer):
+        if row.key in tried:
+            return None
+        if row.key not in searched and _is_wanted(row, (), 1):
+            return row
+    return None
+
+
+def _find_further(answer: Answer) -> RowProblem | None:
+    """Return the next problem whose search is cheap, or whose row is far worse than those cured."""
+    tried = _list_tried(answer)
+    advised = (row for row in tried if row.key in answer.advice)
+    cured = (row.failed for row in advised if answer.advice[row.key].recommendations)
+    max_cured = max(cured, default=-1.0)
+    spent_s = sum(estimate_search_work_s(answer.runner, row) for row in tried[1:])
+    for row in _iter_unsearched(answer, MAX_OUTAGES):
+        work_s = spent_s + estimate_search_work_s(answer.runner, row)
+        is_major = row.failed > MIN_FAR_WORSE_RATIO * max_cured
+        if is_major or work_s <= answer.runner.allowances.cheap_step_s:
+            return row
+    return None
+
+
+def _find_last(answer: Answer) -> RowProblem | None:
+    """Return any further problem, or one whose row has had more runs since its search."""
+    searched = answer.searched_rows.items()
+    outdated = (row for row, runs in searched if 0 < runs < _count_runs(row))
+    return next(chain(outdated, _iter_unsearched(answer, MAX_OUTAGES_IN_THE_END)), None)
+
+
+def _count_runs(row: RowProblem) -> int:
+    return 1 + len(row.series.runs)
+
+
+def _seek_cure(answer: Answer, row: RowProblem, later_need: Need | None) -> None:
+    runner = answer.runner
+    # An external outage hides none of the swarm's own.
+    is_explained = any(x.key != row.key and not x.is_external for x in answer.searched_rows)
+    runs = _count_runs(row)
+    answer.searched_rows[row] = runs
+    tried = list[ScenarioChange]()
+
+    def iter_recommendations(attempt: Attempt) -> Iterator[Recommendation]:
+        def note_try(change: ScenarioChange) -> None:
+            tried.append(change)
+            attempt.on_try(change)
+
+        return iter_row_recommendations(runner, row, attempt._replace(on_try=note_try))
+
+    search = Search(
+        row.describe(),
+        iter_recommendations,
+        (lambda _: None) if is_explained else partial(explain_unchanged_row, row),
+        partial(propose_row_changes, runner, row),
+        series=row.series,
+        key=row.key,
+    )
+    seek_recommendations(answer, [search], later_need)
+    answer.searched_rows[row] = runs if tried else 0
+
+
+def _define_cure_step(
+    need: Need, find: Callable[[Answer], RowProblem | None], later_need: Need | None = None
+) -> Step:
+    def run(answer: Answer) -> None:
+        row = find(answer)
+        assert row is not None
+        _seek_cure(answer, row, later_need)
+
+    return Step(
+        name="failure_fix",
+        need=need,
+        is_needed=lambda answer: find(answer) is not None,
+        run=run,
+        repeats=True,
+        requires=("load",),
+    )
 
 
 def list_first_searched_row(answer: Answer) -> list[CaseSeries]:
@@ -92,37 +158,17 @@ def list_first_searched_row(answer: Answer) -> list[CaseSeries]:
     return [row.series for row in islice(rows, 1)]
 
 
-def _explain_first_row(answer: Answer) -> None:
-    """Say why the search has passed over the worst row, if it went on to a later one."""
-    problems = answer.summary.problems
-    searched = [each for each in problems if each.source == "failure_matrix"]
-    if not searched or any(x.is_present or x.failure_matrix_index == 0 for x in searched):
-        return
-    assert answer.matrix is not None
-    row, _ = answer.matrix.list_rows()[0]
-    if row.lost_data:  # The report says how to keep the data.
-        return
-    problem = Problem(
-        source="failure_matrix",
-        harm=row.harm,
-        cause=row.cause.code if row.cause else "",
-        subjects=(row.cause.where if row.cause else row.target,),
-        failure_matrix_index=0,
-        reason=explain_unsearched_row(row),
-    )
-    answer.update(problems=(*problems, problem))
-
-
-def _iter_limits(answer: Answer) -> Iterator[Search]:
-    """Yield a search for each max load that is too close to the load."""
-    summary = answer.summary
-    limits = [] if summary.fails_by_guess else _list_tight_limits(answer)
-    has_row_recommendation = any(
-        recommendation.goal == "failure_matrix" for recommendation in summary.recommendations
-    )
+def _list_urgent_limits(answer: Answer) -> list[CapacityLimit]:
+    """Return the max loads that are too close to the load, unless a row's cure matters more."""
+    limits = [each for each in _list_limits(answer) if _is_tight(answer, each)]
+    has_row_cure = any(each.goal == "failure_matrix" for each in answer.summary.recommendations)
     is_urgent = any(each.found.sustained * BUSY_UTILIZATION < 1 for each in limits)
-    if has_row_recommendation and not (is_urgent or answer.effort.is_thorough):
-        return
+    return limits if is_urgent or not has_row_cure else []
+
+
+def _iter_searches(answer: Answer, limits: Sequence[CapacityLimit]) -> Iterator[Search]:
+    """Yield a search for more headroom at each max load."""
+    summary = answer.summary
 
     def explain(tried: Sequence[Message]) -> Message | None:
         is_answered = summary.recommendations or summary.open_problems or summary.skipped_steps
@@ -141,22 +187,27 @@ def _iter_limits(answer: Answer) -> Iterator[Search]:
             ),
             partial(iter_headroom_recommendations, answer.runner, answer.verdict, limit),
             explain,
-            # A change needs another search for the max load.
-            min(answer.max_load_work_s, MAX_LOAD.estimate_work_s(answer)),
+            key=_identify(limit),
         )
 
 
-def _list_tight_limits(answer: Answer) -> list[CapacityLimit]:
-    """Return the max loads that should rise, except one that a recommendation has raised."""
+def _identify(limit: CapacityLimit) -> Hashable:
+    return "headroom", limit.found.peaks[0].waived
+
+
+def _list_limits(answer: Answer) -> list[CapacityLimit]:
+    """Return the max loads that may rise, except those that have had a search."""
     limits = []
-    for limit in answer.limits:
+    for limit in [] if answer.summary.fails_by_guess else answer.limits:
         is_raised = limit is answer.limits[0] and limit.is_exceeded
-        if is_raised or limit.is_outdated or not limit.suspects:
-            continue
-        is_tight = limit.summary.load_status != "ok" or _lacks_room_for_lost_zone(answer, limit)
-        if is_tight or answer.effort.is_thorough:
+        is_searched = _identify(limit) in answer.advice
+        if limit.suspects and not (is_raised or is_searched or limit.is_outdated):
             limits.append(limit)
     return limits
+
+
+def _is_tight(answer: Answer, limit: CapacityLimit) -> bool:
+    return limit.summary.load_status != "ok" or _lacks_room_for_lost_zone(answer, limit)
 
 
 def _lacks_room_for_lost_zone(answer: Answer, limit: CapacityLimit) -> bool:
@@ -175,23 +226,18 @@ def _lacks_room_for_lost_zone(answer: Answer, limit: CapacityLimit) -> bool:
     return (limit.found.factor.low or 0) < max(growth, default=0)
 
 
-def seek_row_recommendations(answer: Answer) -> None:
-    """Add the problems of the rows so far to an answer, with their recommendations."""
-    seek_recommendations(answer, _iter_rows(answer))
+def _define_headroom_step(need: Need, select: Callable[[Answer], list[CapacityLimit]]) -> Step:
+    return Step(
+        name="headroom",
+        need=need,
+        is_needed=lambda answer: bool(select(answer)),
+        run=lambda answer: seek_recommendations(answer, _iter_searches(answer, select(answer))),
+        requires=("load",),
+    )
 
 
-def _run(answer: Answer) -> None:
-    seek_row_recommendations(answer)
-    _explain_first_row(answer)
-    seek_recommendations(answer, _iter_limits(answer))
-
-
-POSSIBLE_PROBLEMS = Step(
-    name="failure_fix",
-    share=Share.RECOMMENDATIONS,
-    is_needed=lambda answer: answer.matrix is not None or bool(answer.limits),
-    estimate_work_s=lambda answer: USUAL_TRIALS * estimate_trial_work_s(answer),
-    run=_run,
-    always_starts=True,
-    requires=("load",),
-)
+FIRST_ROW_CURE = _define_cure_step(Need.ADVICE, _find_first, later_need=Need.DETAIL)
+FURTHER_ROW_CURES = _define_cure_step(Need.DETAIL, _find_further)
+ALL_ROW_CURES = _define_cure_step(Need.PRECISION, _find_last)
+HEADROOM = _define_headroom_step(Need.DETAIL, _list_urgent_limits)
+ALL_HEADROOM = _define_headroom_step(Need.PRECISION, _list_limits)

@@ -1,4 +1,4 @@
-"""Step 3: lists the problems that the scenario's own runs show, and recommends changes."""
+"""Lists the problems that the scenario's own runs show, and recommends changes."""
 
 from __future__ import annotations
 
@@ -9,10 +9,11 @@ from netsim.analysis.answer.recommendations import Search, seek_recommendations
 from netsim.analysis.answer.state import Answer, add_causes
 from netsim.analysis.answer.step import Step
 from netsim.analysis.capacity.root_cause import find_cause_of_failure
-from netsim.analysis.experiment.budget import Share
+from netsim.analysis.experiment.needs import Need
 from netsim.analysis.recommend.catalog import explain_lack_of_change
 from netsim.analysis.recommend.final_state import judge_final_state, try_forced_update
 from netsim.analysis.recommend.harm import (
+    EventImpact,
     find_harmful_faults_and_operations,
     is_overload,
     iter_event_recommendations,
@@ -20,6 +21,7 @@ from netsim.analysis.recommend.harm import (
 from netsim.analysis.recommend.load import CapacityLimit, iter_verdict_recommendations
 from netsim.analysis.recommend.retry_storm import find_retry_storm, may_have_retry_storm
 from netsim.analysis.recommend.violations import (
+    Misses,
     list_causes_to_fix,
     list_exhausted,
     list_failed_findings,
@@ -31,14 +33,8 @@ from netsim.core.messages import Message, message
 from netsim.results.impact.outcome import is_missed
 from netsim.results.schema.summary import Problem, RecommendationGoal
 
-#: A change is tested in one run and confirmed in another, or a state is run without and with it.
-MIN_RUNS = 2
 #: A placement is in doubt if its busiest node has this fraction of its work at the max load.
 MIN_FRACTION_OF_MAX_LOAD = 0.8
-
-
-def _estimate_work_s(answer: Answer) -> float:
-    return MIN_RUNS * answer.run_size.work_s
 
 
 def _describe(source: RecommendationGoal, causes: Sequence[Cause]) -> Problem:
@@ -70,7 +66,6 @@ def _iter_final_state(answer: Answer) -> Iterator[Search]:
             _describe("final_state", ()),
             lambda _: [recommendation] if recommendation else [],
             lambda _: None,
-            0,
         )
 
 
@@ -98,8 +93,7 @@ def _iter_verdict(answer: Answer) -> Iterator[Search]:
         return
     original = answer.original
     limit = _find_exceeded_limit(answer)
-    work_s = _estimate_work_s(answer)
-    if limit is None and answer.runner.can_afford(work_s):
+    if limit is None:
         _name_limit(answer)
     summary = answer.summary
     of_requests = [(cause.code.value, cause.where) for cause in summary.causes]
@@ -110,7 +104,7 @@ def _iter_verdict(answer: Answer) -> Iterator[Search]:
             iter_verdict_recommendations, answer.runner, answer.verdict, summary.workload, limit
         ),
         partial(explain_lack_of_change, answer.base.scenario, causes),
-        work_s,
+        limit.propose_changes if limit else Misses([original]).propose_changes,
         untested=_quote_fix_of_finding(answer),
     )
 
@@ -138,12 +132,11 @@ def _iter_events(answer: Answer) -> Iterator[Search]:
     runner = answer.runner
     original = answer.original
     workload = answer.summary.workload
-    work_s = answer.run_size.work_s
     on_clients = (each.client_change for each in answer.summary.problems if each.client_change)
     recommendations = [*answer.summary.recommendations, *on_clients]
     solved = [each.failover_index for each in recommendations if each.goal != "final_state"]
     storm = None
-    if may_have_retry_storm(original) and answer.fits("event_fixes", work_s):
+    if may_have_retry_storm(original):
         storm = find_retry_storm(runner, original, workload)
     if storm:
         cause, recommendation = storm
@@ -153,7 +146,7 @@ def _iter_events(answer: Answer) -> Iterator[Search]:
             if is_worth_recommending(recommendation.before, recommendation.after)
             else []
         )
-        yield Search(_describe("fault", [cause]), lambda _: helpful, lambda _: None, 0)
+        yield Search(_describe("fault", [cause]), lambda _: helpful, lambda _: None)
     for cause, index in find_harmful_faults_and_operations(original).items():
         if storm and is_overload(cause):
             continue
@@ -168,7 +161,7 @@ def _iter_events(answer: Answer) -> Iterator[Search]:
             _describe("fault", [cause]).model_copy(update={"failover_index": index, "harm": harm}),
             partial(iter_event_recommendations, runner, original, cause, index, workload=workload),
             partial(explain_lack_of_change, answer.base.scenario, [(cause.code, cause.where)]),
-            work_s,
+            EventImpact(runner, original, index, cause).propose_changes,
         )
 
 
@@ -185,16 +178,13 @@ def _is_needed(answer: Answer) -> bool:
 
 FINAL_STATE = Step(
     name="event_fixes",
-    share=Share.RECOMMENDATIONS,
+    need=Need.ADVICE,
     is_needed=_is_final_state_in_doubt,
-    estimate_work_s=_estimate_work_s,
     run=lambda answer: seek_recommendations(answer, _iter_final_state(answer)),
 )
 PRESENT_PROBLEMS = Step(
     name="cure",
-    share=Share.RECOMMENDATIONS,
+    need=Need.ADVICE,
     is_needed=_is_needed,
-    estimate_work_s=_estimate_work_s,
     run=_run,
-    always_starts=True,
 )

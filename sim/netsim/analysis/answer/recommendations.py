@@ -1,33 +1,31 @@
 """The one loop that seeks a recommendation for each problem, the worst first.
 
-`quick` gives a failed verdict one recommendation, and then treats the two worst causes, the worst
-update, and harm to jobs and sessions. The searches after the first share a few seconds, unless a
-row has 10x the failed requests. `full` gives a failed verdict up to four.
+A search that the budget ends publishes the best change that has helped so far. Without one, it
+names the change that it would have tried next, as not simulated.
 """
 
 from __future__ import annotations
 
-import math
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import NamedTuple
 
+from netsim.analysis.answer.advice import Advice
 from netsim.analysis.answer.state import Answer
+from netsim.analysis.answer.step import Step
+from netsim.analysis.experiment.needs import ENDINGS, Need
+from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.goals.spares import NPlus
 from netsim.analysis.hardware.more_nodes import size_more_nodes
 from netsim.analysis.recommend.change import ScenarioChange
 from netsim.analysis.recommend.load_generator import edits_load_generator
-from netsim.analysis.recommend.search import Attempt, OnVeto
+from netsim.analysis.recommend.search import BATCH_SIZE, Attempt, ChangeSearch
 from netsim.core.messages import Message, message
-from netsim.results.schema.summary import Problem, Recommendation, StepName, UntriedChange
+from netsim.results.schema.summary import Problem, Recommendation, UntestedChange, UntriedChange
 
-_STEP_BY_SOURCE: dict[str, StepName] = {
-    "thresholds": "cure",
-    "fault": "event_fixes",
-    "final_state": "event_fixes",
-    "failure_matrix": "failure_fix",
-    "capacity": "headroom",
-}
+#: A problem of the load gets this many alternative changes, if the budget reaches that far.
+MAX_ALTERNATIVES = 4
 
 
 class Search(NamedTuple):
@@ -37,82 +35,137 @@ class Search(NamedTuple):
         problem: The problem, without a recommendation.
         iter_recommendations: Yields alternative changes that help.
         explain: Returns why there is none, given the titles of those that were tried.
-        work_s: The work of a search in which the first change helps.
-        max_work_s: The most work for it, whatever budget is left.
+        propose: Yields the changes that its cause suggests, without a run.
         untested: What to do about the problem, if that is known without a run.
+        series: Its row, if it has one.
+        key: Identifies it, if a later search may replace its result.
     """
 
     problem: Problem
     iter_recommendations: Callable[[Attempt], Iterable[Recommendation]]
     explain: Callable[[Sequence[Message]], Message | None]
-    work_s: float
-    max_work_s: float = math.inf
+    propose: Callable[[], Iterable[ScenarioChange]] = tuple
     untested: Message | None = None
+    series: CaseSeries | None = None
+    key: Hashable = None
 
 
-def seek_recommendations(answer: Answer, searches: Iterable[Search]) -> None:
+def seek_recommendations(
+    answer: Answer, searches: Iterable[Search], later_need: Need | None = None
+) -> None:
     """Add each problem to the answer, with its recommendations or the reason why it has none.
 
     `searches` is read lazily, so it can leave out a problem that an earlier change has solved.
+    With a `later_need`, only the likeliest changes are tried at the present one.
     """
     for search in searches:
-        vetoes: dict[Message, Message] = {}
-        problem = _seek(answer, search, partial(_note_veto, vetoes))
-        untried = (UntriedChange(title=title, reason=why) for title, why in vetoes.items())
-        problem = problem.model_copy(update={"untried_changes": tuple(untried)})
-        answer.update(problems=(*answer.summary.problems, problem))
+        seeker = _Seeker(answer, search, later_need)
+        try:
+            seeker.seek()
+        except ENDINGS:
+            seeker.publish_unfinished()
+            raise
 
 
-def _note_veto(vetoes: dict[Message, Message], change: ScenarioChange, reason: Message) -> None:
-    vetoes.setdefault(change.title, reason)
+class _Seeker:
+    """One search, and what it has tried so far."""
+
+    def __init__(self, answer: Answer, search: Search, later_need: Need | None) -> None:
+        self._answer = answer
+        self._search = search
+        self._later_need = later_need
+        self._key = search.key or self
+        self._tried = list[ScenarioChange]()
+        self._in_vain = list[ScenarioChange]()
+        self._vetoes = dict[Message, Message]()
+        self._found = list[Recommendation]()
+        self._describe_steps = list[Callable[[], Recommendation | None]]()
+        self._attempt = Attempt(
+            self._note_try,
+            self._note_veto,
+            size_nodes=partial(size_more_nodes, answer.runner, NPlus()),
+            on_vain=self._in_vain.append,
+            on_step=self._describe_steps.append,
+        )
+
+    def seek(self) -> None:
+        """Publish the first recommendation, or why there is none."""
+        search = self._search
+        alternatives = iter(search.iter_recommendations(self._attempt))
+        self._take(alternatives, 1)
+        if self._found and search.problem.source in ("thresholds", "capacity"):
+            self._answer.further_advice.append(partial(self._seek_alternatives, alternatives))
+        if not self._found and search.problem.source in ("thresholds", "fault"):
+            with_clients = self._attempt._replace(may_edit_load=True, on_try=lambda change: None)
+            self._take(iter(search.iter_recommendations(with_clients)), 1)
+        if not self._found:
+            self._publish(reason=search.untested or search.explain([x.title for x in self._tried]))
+
+    def publish_unfinished(self) -> None:
+        """Publish what is known, without another run."""
+        for describe in reversed(self._describe_steps):
+            with suppress(*ENDINGS):
+                self._found = self._found or list(filter(None, [describe()]))
+        if self._found:
+            self._publish_found()
+        elif self._key not in self._answer.advice:
+            self._publish(reason=self._search.untested, untested_cure=self._name_untested_cure())
+
+    def _seek_alternatives(self, alternatives: Iterator[Recommendation]) -> None:
+        self._take(alternatives, MAX_ALTERNATIVES)
+
+    def _take(self, recommendations: Iterator[Recommendation], total: int) -> None:
+        """Publish recommendations until there are this many that are more than a first step."""
+        for recommendation in recommendations:
+            self._found.append(recommendation)
+            self._publish_found()
+            if sum(not each.is_first_step for each in self._found) >= total:
+                return
+
+    def _publish_found(self) -> None:
+        first = self._found[0]
+        if edits_load_generator(self._answer.base.system, first.set):  # It is no part of the swarm.
+            self._publish(
+                reason=message("no_change.clients", change=first.title), client_change=first
+            )
+        else:
+            self._publish(tuple(self._found))
+
+    def _publish(self, cures: Sequence[Recommendation] = (), **fields: object) -> None:
+        untried = (UntriedChange(title=title, reason=why) for title, why in self._vetoes.items())
+        problem = self._search.problem.model_copy(
+            update={"untried_changes": tuple(untried), **fields}
+        )
+        self._answer.advise(self._key, Advice(problem, cures, self._search.series))
+
+    def _name_untested_cure(self) -> UntestedChange | None:
+        base = self._answer.original.experiment
+        search = ChangeSearch(
+            base.with_changes, lambda _, x: self._attempt.find_veto(base.system, x)
+        )
+        refuted = [each.cli_overrides for each in self._in_vain]
+        proposals = (x for x in self._search.propose() if x.cli_overrides not in refuted)
+        change = next(search.iter_admitted(proposals), None)
+        return change and UntestedChange(title=change.title, set=dict(change.cli_overrides))
+
+    def _note_try(self, change: ScenarioChange) -> None:
+        self._tried.append(change)
+        if self._later_need and (self._describe_steps or len(self._tried) > BATCH_SIZE):
+            self._answer.runner.set_need(self._later_need)
+
+    def _note_veto(self, change: ScenarioChange, reason: Message) -> None:
+        self._vetoes.setdefault(change.title, reason)
 
 
-def _seek(answer: Answer, search: Search, on_veto: OnVeto) -> Problem:
-    runner = answer.runner
-    problem = search.problem
-    # A later problem gets half of what is left, so that those after it have some too.
-    is_first = problem.source == "thresholds" or not answer.summary.problems
-    budget_s = runner.left_s if is_first else max(runner.left_s / 2, search.work_s)
-    budget_s = min(budget_s, runner.left_s, search.max_work_s)
-    last_start_s = runner.work_s + budget_s - search.work_s
-    tried = list[ScenarioChange]()
-    # The worst problem gets a trial even if the budget is used up.
-    is_due = is_first and search.work_s <= answer.effort.experiment_s
-    attempt = Attempt(
-        lambda: runner.work_s > last_start_s and bool(tried or not is_due),
-        tried.append,
-        on_veto,
-        size_nodes=partial(size_more_nodes, runner, NPlus()),
-    )
-    recommendations = (
-        [] if search.work_s and attempt.stop() else _take_recommendations(answer, search, attempt)
-    )
-    if not recommendations and search.work_s and attempt.stop():
-        answer.skip(_STEP_BY_SOURCE[problem.source])
-        if not (tried or search.untested):
-            return problem
-    elif not recommendations and problem.source in ("thresholds", "fault"):
-        with_clients = attempt._replace(may_edit_load=True, on_try=lambda change: None)
-        recommendations = _take_recommendations(answer, search, with_clients)
-    if not recommendations:
-        reason = search.untested or search.explain([each.title for each in tried])
-        return problem.model_copy(update={"reason": reason})
-    if edits_load_generator(
-        answer.base.system, recommendations[0].set
-    ):  # It is no part of the swarm.
-        reason = message("no_change.clients", change=recommendations[0].title)
-        return problem.model_copy(update={"reason": reason, "client_change": recommendations[0]})
-    indices = dict.fromkeys(answer.recommend(recommendation) for recommendation in recommendations)
-    return problem.model_copy(update={"cures": tuple(indices)})
+def _seek_alternatives(answer: Answer) -> None:
+    while answer.further_advice:
+        answer.further_advice.pop(0)()
 
 
-def _take_recommendations(answer: Answer, search: Search, attempt: Attempt) -> list[Recommendation]:
-    """Return one recommendation for an event. A problem of the load can get alternatives."""
-    is_of_load = search.problem.source in ("thresholds", "capacity") and not attempt.may_edit_load
-    wanted = answer.effort.max_recommendations if is_of_load else 1
-    recommendations = []
-    for recommendation in search.iter_recommendations(attempt):
-        recommendations.append(recommendation)
-        if sum(not each.is_first_step for each in recommendations) == wanted:
-            break
-    return recommendations
+ALTERNATIVES = Step(
+    name="further_changes",
+    need=Need.PRECISION,
+    is_needed=lambda answer: bool(answer.further_advice),
+    run=_seek_alternatives,
+    repeats=True,
+)

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from netsim.analysis.answer.figures import estimate_row_s
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
-from netsim.analysis.experiment.budget import Share
 from netsim.analysis.experiment.evidence import find_worst, take_until_failure
+from netsim.analysis.experiment.needs import Need
 from netsim.analysis.experiment.stopping import SPARES
 from netsim.analysis.goals.spares import NPlus, explain_outcome, iter_n_plus, list_nodes_down
 from netsim.core.messages import message
@@ -20,14 +19,9 @@ def _list_thresholds(answer: Answer) -> list[Threshold]:
     return [each for each in parse_thresholds(answer.base.system) if each.kind == "redundancy"]
 
 
-def _estimate_work_s(answer: Answer) -> float:
-    return sum(estimate_row_s(answer) for _ in _list_thresholds(answer))
-
-
 def _run(answer: Answer) -> None:
-    with answer.runner.outside_budget():
-        for threshold in _list_thresholds(answer):
-            answer.redundancy_checks.append(_decide(answer, threshold))
+    for threshold in _list_thresholds(answer):
+        answer.redundancy_checks.append(_decide(answer, threshold))
 
 
 def _decide(answer: Answer, threshold: Threshold) -> ThresholdResult:
@@ -49,9 +43,7 @@ def _decide(answer: Answer, threshold: Threshold) -> ThresholdResult:
 
 REDUNDANCY = Step(
     name="thresholds",
-    share=Share.FAILURES,
+    need=Need.VERDICT,
     is_needed=lambda answer: bool(_list_thresholds(answer)),
-    estimate_work_s=_estimate_work_s,
     run=_run,
-    always_starts=True,
 )

@@ -99,7 +99,7 @@ def _iter_limits(
     if known and known.experiment.peak == peak.peak and not known.experiment.case:
         metrics = known.metrics
     model = metrics.model if metrics else runner.models.get(peak.loaded)
-    crashes = list(iter_calculated_crashes(peak, model, runner.effort.ranked_tasks))
+    crashes = list(iter_calculated_crashes(peak, model, runner.allowances.ranked_tasks))
     # Without a crash of one of its own nodes, the worst case of a group or service is unknown.
     untested = {*model.scenario.nodes, *model.services}
     for crash in crashes:

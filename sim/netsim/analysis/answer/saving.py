@@ -1,4 +1,4 @@
-"""Step 7: simulates the swarm without the spare nodes of the group that would save the most.
+"""Simulates the swarm without the spare nodes of the group that would save the most.
 
 The count is calculated for even balancing, so it is only where the search for hardware starts. Its
 answer becomes a saving if the worst loss of a node or zone is no worse than today's.
@@ -6,14 +6,14 @@ answer becomes a saving if the worst loss of a node or zone is no worse than tod
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from contextlib import suppress
 
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
-from netsim.analysis.experiment.budget import Share
 from netsim.analysis.experiment.improvement import is_larger_count
+from netsim.analysis.experiment.needs import Need, OutOfBudget
 from netsim.analysis.failures.matrix import FailureMatrix
-from netsim.analysis.failures.schedule import simulate_all_rows
+from netsim.analysis.failures.refinement import simulate_all_rows
 from netsim.analysis.failures.selection import parse_event_pattern
 from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.goals.goal import Goal
@@ -26,8 +26,10 @@ from netsim.results.schema.sizing import Sizing
 KINDS = ("node", "zone")
 
 
-def _select(cases: Iterable[CaseSeries]) -> list[CaseSeries]:
-    return [each for each in cases if each.case.description.kind in KINDS]
+def _select(matrix: FailureMatrix | None) -> list[CaseSeries]:
+    """Return the losses of nodes and zones that have a row."""
+    cases = matrix.list_shown() if matrix else ()
+    return [each for each in cases if each.row_kind in KINDS]
 
 
 def _choose_group(answer: Answer) -> str | None:
@@ -39,24 +41,32 @@ def _choose_group(answer: Answer) -> str | None:
 
 
 def _estimate_work_s(answer: Answer) -> float:
-    rows = _select(answer.matrix.series) if answer.matrix else ()
-    verdict_s = sum(answer.runner.measure_work_s(each) for each in answer.verdict if each.runs)
+    rows = _select(answer.matrix)
+    verdict_s = answer.run_size.work_s * sum(each.runs for each in answer.verdict)
     return 2 * (verdict_s + sum(series.work_s for series in rows))  # The search, and the matrix.
 
 
+def _choose_need(answer: Answer) -> Need:
+    is_cheap = _estimate_work_s(answer) <= 2 * answer.runner.allowances.experiment_s
+    return Need.DETAIL if is_cheap else Need.PRECISION
+
+
 def _is_needed(answer: Answer) -> bool:
-    rows = _select(answer.matrix.series) if answer.matrix else ()
-    if not rows or any(not x.during or x.row.has_lasting_errors for x in rows):
+    rows = _select(answer.matrix)
+    if not rows or any(not x.during or x.doubts or x.row.has_lasting_errors for x in rows):
         return False
     keys = (key for each in answer.summary.recommendations for key in each.set)
     if answer.redundancy_checks or any(key.startswith("nodes.") for key in keys):
         return False
-    work_s = _estimate_work_s(answer)
-    is_cheap = answer.effort.is_thorough or work_s <= 2 * answer.effort.experiment_s
-    return is_cheap and answer.runner.can_afford(work_s) and _choose_group(answer) is not None
+    return _choose_group(answer) is not None
 
 
 def _run(answer: Answer) -> None:
+    with suppress(OutOfBudget):  # The calculated count stays, and says that it is one.
+        _confirm_saving(answer)
+
+
+def _confirm_saving(answer: Answer) -> None:
     group = _choose_group(answer)
     assert answer.sizing is not None
     assert answer.matrix is not None
@@ -68,7 +78,7 @@ def _run(answer: Answer) -> None:
         return
     verdict = search.found.evidence
     smaller = verdict[0].experiment
-    today = _select(answer.matrix.series)
+    today = _select(answer.matrix)
     model = runner.models.get(smaller.loaded)
     kinds = dict.fromkeys(series.case.description.kind for series in today)
     events = [parse_event_pattern(f"{kind}=*", model) for kind in kinds]
@@ -77,7 +87,7 @@ def _run(answer: Answer) -> None:
         return
     simulate_all_rows(matrix)
     is_met = all(check.status == "pass" for check in matrix.list_checks())
-    if is_met and not any(_is_worse(series, today) for series in _select(matrix.series)):
+    if is_met and not any(_is_worse(series, today) for series in _select(matrix)):
         size = search.best.size
         found = sizing.groups[group]
         if size.groups[group].nodes > found.needed:
@@ -108,9 +118,8 @@ def _is_worse(series: CaseSeries, today: list[CaseSeries]) -> bool:
 
 SAVING = Step(
     name="saving",
-    share=Share.RECOMMENDATIONS,
+    need=_choose_need,
     is_needed=_is_needed,
-    estimate_work_s=_estimate_work_s,
     run=_run,
     requires=("load",),
 )

@@ -2,26 +2,28 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 
+from netsim.analysis.answer.advice import Advice, add_advice, explain_first_row
 from netsim.analysis.answer.defaults.table import DefaultUse, describe_uses, find_in_matrix
-from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import PROBE, StoppingRule
 from netsim.analysis.failures.matrix import FailureMatrix
+from netsim.analysis.failures.refinement import MatrixRefinement
 from netsim.analysis.failures.selection import EventPattern
 from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.failures.thresholds import has_matrix_thresholds
 from netsim.analysis.recommend.load import CapacityLimit
+from netsim.analysis.recommend.matrix_rows import RowProblem
 from netsim.core.cause import Cause
 from netsim.core.missing_parts import contain_errors
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.sizing import Sizing
-from netsim.results.schema.summary import Recommendation, StepName, Summary
+from netsim.results.schema.summary import StepName, Summary
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.sizing import size_node_groups
 from netsim.simulation.runner.work import RunSize
@@ -32,23 +34,26 @@ class Answer:
     """The evidence and the summary of one scenario. They are valid at any time.
 
     Attributes:
-        runner: Decides the experiments, and holds the budget.
+        runner: Decides the experiments.
         base: The experiment on the scenario itself.
         run_size: The size of one of its runs. It is an estimate until the verdict is known.
         rule: The stopping rule of those runs.
         wants_all_figures: Whether every row of the failure matrix must run at the full load.
         events: If given, only these events get a row.
         on_row: See `FailureMatrix`.
-        prefetch: Asks a runner for the runs that the steps after the matrix will probably need.
+        on_max_load: Called whenever the max load has changed.
         list_quoted_rows: Returns the rows of the matrix whose figures a later step will quote.
         verdict: The evidence of `Runner.iter_verdict`.
         summary: The conclusions so far, without the failure matrix and the defaults.
         limits: The max load, and then that without the workloads which fail at any load.
-        max_load_work_s: The work that finding them took.
         defaults: The defaults that decide the verdict or the max load.
         matrix: The failure matrix, once its cases have been screened.
+        rows: The figures that improve it.
         rows_by_service: Its rows for the loss of a node, unless that is simulated.
         redundancy_checks: The thresholds on the redundancy that are decided.
+        advice: The result of each search for a recommendation.
+        further_advice: Functions that each seek alternatives to one.
+        searched_rows: The problems of rows that have had a search, with their runs at that time.
     """
 
     runner: Runner
@@ -58,21 +63,25 @@ class Answer:
     wants_all_figures: bool = False
     events: Sequence[EventPattern] = ()
     on_row: Callable[[FailureImpact, int, int], None] | None = None
-    prefetch: Callable[[Runner], None] = lambda runner: None
+    on_max_load: Callable[[], None] = lambda: None
     list_quoted_rows: Callable[[], Sequence[CaseSeries]] = list
     verdict: list[Evidence] = field(default_factory=list)
     summary: Summary = field(default_factory=Summary)
     limits: list[CapacityLimit] = field(default_factory=list)
-    max_load_work_s: float = 0.0
     defaults: list[DefaultUse] = field(default_factory=list)
     matrix: FailureMatrix | None = None
+    rows: MatrixRefinement | None = None
     rows_by_service: list[FailureImpact] = field(default_factory=list)
     redundancy_checks: list[ThresholdResult] = field(default_factory=list)
+    advice: dict[Hashable, Advice] = field(default_factory=dict)
+    further_advice: list[Callable[[], None]] = field(default_factory=list)
+    searched_rows: dict[RowProblem, int] = field(default_factory=dict)
+    _max_loads: int = 0
 
     @property
-    def effort(self) -> Effort:
-        """The numbers by which each step limits its work."""
-        return self.runner.effort
+    def version(self) -> tuple[int, int]:
+        """A value that changes whenever the max load or a row does."""
+        return self._max_loads, self.matrix.version if self.matrix else -1
 
     @property
     def original(self) -> Evidence:
@@ -115,7 +124,8 @@ class Answer:
         summary = self.summary
         if self.matrix is not None:
             with contain_errors("step", "figures"):
-                summary = self.matrix.add_to(summary)
+                summary = self._add_advice(self.matrix.add_to(summary))
+                summary = explain_first_row(summary)
         with contain_errors("step", "other_values"):
             return self._add_defaults(summary)
         return summary
@@ -141,21 +151,22 @@ class Answer:
         if name not in self.summary.skipped_steps:
             self.update(skipped_steps=(*self.summary.skipped_steps, name))
 
-    def fits(self, name: StepName, work_s: float) -> bool:
-        """Return whether a step or a part of it fits the budget, and record it if not."""
-        if self.runner.can_afford(work_s):
-            return True
-        self.skip(name)
-        return False
+    def announce_max_load(self) -> None:
+        """Record that the max load has changed."""
+        self._max_loads += 1
+        self.on_max_load()
 
-    def recommend(self, recommendation: Recommendation) -> int:
-        """Add a recommendation unless an earlier one includes its changes, and return its index."""
-        earlier = self.summary.recommendations
-        for index, other in enumerate(earlier):
-            if recommendation.set.items() <= other.set.items():
-                return index
-        self.update(recommendations=(*earlier, recommendation))
-        return len(earlier)
+    def advise(self, key: Hashable, advice: Advice) -> None:
+        """Add the result of a search, or replace an earlier one with the same key."""
+        self.advice[key] = advice
+        self.summary = self._add_advice(self.summary)
+
+    def _add_advice(self, summary: Summary) -> Summary:
+        if not self.advice:
+            return summary
+        rows = self.matrix.list_rows() if self.matrix else ()
+        positions = {series: index for index, (_, series) in enumerate(rows)}
+        return add_advice(summary, self.advice.values(), positions)
 
 
 def add_causes(summary: Summary, others: Iterable[Cause]) -> Summary:

@@ -1,6 +1,7 @@
 """Tests a max load by the rule of the verdict: the low end must pass, and the value must not fail.
 
 The runs have a seed that the search has not seen. A clear pass of the value covers the low end.
+Until there is room for these runs, the range is wider, so that it contains what they would give.
 """
 
 from __future__ import annotations
@@ -24,16 +25,41 @@ FRACTIONS = (1.0, 0.93, 0.84, 0.7, 0.5, 0.25, 0.1)
 COSTLY_SPAN = 1.3
 #: That does not take the low end below this fraction of the value.
 MIN_COSTLY_LOW = 0.86
+#: Without a test, the low end is this fraction of the value. The small benchmark's test gave 0.8.
+UNCONFIRMED_LOW = 0.75
 #: After this many failures, the value is the proposed low end.
 MAX_VALUE_TESTS = 2
 #: A value that fails falls at least by this share.
 MIN_STEP = 0.01
 
 
+def widen(found: MaxLoad, verdict: Sequence[Evidence]) -> MaxLoad:
+    """Return a max load for the time before `accept`. `verdict` is that on the current load."""
+    if not (found.factor.value and found.factor.low):
+        return replace(found, is_confirmed=True)
+    if not found.exhausted:
+        found = _lower_below_collapse(found) if found.is_costly else found
+    proposed = found.factor.low or 0.0
+    low = min(proposed, UNCONFIRMED_LOW * found.sustained)
+    if low <= 1 <= proposed and _has_passed(verdict):
+        low = 1.0
+    return replace(found, factor=replace(found.factor, low=low))
+
+
 def accept(
     runner: Runner, base: Experiment, found: MaxLoad, verdict: Sequence[Evidence]
 ) -> MaxLoad:
     """Return a max load with which plain runs agree. `verdict` is that on the current load."""
+    return replace(_test_plainly(runner, base, found, verdict), is_confirmed=True)
+
+
+def _has_passed(verdict: Sequence[Evidence]) -> bool:
+    return bool(verdict) and not any(map(_objects, verdict))
+
+
+def _test_plainly(
+    runner: Runner, base: Experiment, found: MaxLoad, verdict: Sequence[Evidence]
+) -> MaxLoad:
     if not (found.factor.value and found.factor.low):
         return found
     if found.exhausted:  # A formula has no noise.
@@ -83,7 +109,7 @@ def _accept_low_end(
     tested: dict[float, Evidence] = {}
     low = 0.0
     for load in (fraction * proposed for fraction in FRACTIONS):
-        if load <= 1 <= proposed and verdict and not any(map(_objects, verdict)):
+        if load <= 1 <= proposed and _has_passed(verdict):
             low = 1.0
             break
         tested[load] = _run_plain(runner, base, load, must_pass=True)

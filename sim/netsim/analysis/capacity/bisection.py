@@ -114,6 +114,13 @@ def find_pass_fail_boundary(
     return search.summarize()
 
 
+def summarize_points(space: SearchSpace, verdicts: dict[float, SearchPointVerdict]) -> SearchResult:
+    """Return the bracket that some points give, without testing another."""
+    search = _Search(space)
+    search.verdicts = verdicts
+    return search.summarize()
+
+
 class _Search:
     """The points tested so far, and the choice of the next one."""
 

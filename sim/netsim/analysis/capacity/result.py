@@ -31,6 +31,8 @@ class MaxLoad:
         exhausted: The bottleneck, if it takes minutes to run out, so that a formula found it.
         is_costly: Whether each load had only one run, because that takes seconds.
         low_end_reason: Why the low end is below the highest load that passed, if it is.
+        work_s: The work of the runs at the loads that were tested.
+        is_confirmed: Whether a plain verdict has passed at the low end, or there is none to test.
     """
 
     factor: Estimate
@@ -40,6 +42,8 @@ class MaxLoad:
     exhausted: BottleneckCandidate | None = None
     is_costly: bool = False
     low_end_reason: LowEndReason | None = None
+    work_s: float = 0.0
+    is_confirmed: bool = False
 
     @property
     def sustained(self) -> float:

@@ -42,6 +42,8 @@ MAX_CONTROL_RUNS = 5
 MIN_MARGIN_FOR_CLEAR_PASS = 0.1
 # Candidates below this fraction of the highest utilization are not tested.
 MIN_CANDIDATE_TO_TOP_UTILIZATION_RATIO = 0.85
+# At most this many resources are tested as the bottleneck.
+MAX_SUSPECTS = 3
 # At most this many limits are named as being reached together.
 MAX_SIMULTANEOUS_BOTTLENECKS = 4
 _UTILIZATION_CHECKS = ("utilization", "cpu")
@@ -360,14 +362,15 @@ def find_cause_of_failure(runner: Runner, before: Evidence) -> RootCause | None:
     before = before.for_users
     tested = []
     ranked = rank_bottleneck_candidates(trial)
-    suspects = ranked[: runner.effort.max_suspects]
+    suspects = ranked[:MAX_SUSPECTS]
     # On full nodes, the limits of many tasks look as busy, and can crowd out the nodes.
     hardware = [x for x in ranked if x.is_hardware_resource and x.utilization >= BUSY_UTILIZATION]
     for candidate in suspects + [x for x in hardware[:1] if x not in suspects]:
         after = _relieve(runner, before, candidate)
         if after.runs:
             tested.append((after, candidate))
-        is_enough = after.margin >= MIN_MARGIN_FOR_CLEAR_PASS or runner.is_over_budget()
+        # Another costly run could only find a resource that passes by more.
+        is_enough = after.margin >= MIN_MARGIN_FOR_CLEAR_PASS or not runner.count_repeats(before)
         if after.point_status == "pass" and is_enough:
             break
         # More CPUs could help even more, but they would only make up for this cost.

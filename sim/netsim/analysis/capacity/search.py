@@ -2,7 +2,7 @@
 
 1. Judge the current load. Calculate from it a load that must fail, and one that should pass.
 2. Starting there, hold each load in a long run, until a passing and a failing load are close.
-3. That bracket proposes the interval, and `acceptance` lowers it until the verdict's rule agrees.
+3. That bracket proposes the interval, which `acceptance` lowers until a plain verdict agrees.
 
 Every command takes these steps, for a swarm of any size.
 
@@ -16,10 +16,16 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
+from typing import NamedTuple
 
-from netsim.analysis.capacity.acceptance import accept
-from netsim.analysis.capacity.bisection import SearchSpace, find_pass_fail_boundary
+from netsim.analysis.capacity.bisection import (
+    SearchPointVerdict,
+    SearchResult,
+    SearchSpace,
+    find_pass_fail_boundary,
+    summarize_points,
+)
 from netsim.analysis.capacity.bound import MAX_LOAD_FACTOR, compute_load_bound
 from netsim.analysis.capacity.interval import estimate_max_load, lower_low_end
 from netsim.analysis.capacity.result import MaxLoad
@@ -48,6 +54,18 @@ MAX_COSTLY_LOAD = 8
 MAX_FACTOR_TO_BOUND = 4
 
 
+class _Progress(NamedTuple):
+    """The verdicts of a search so far."""
+
+    tester: LoadTester
+    space: SearchSpace
+    verdicts: dict[float, SearchPointVerdict]
+
+    def test(self, load: float) -> SearchPointVerdict:
+        self.verdicts[load] = self.tester.test(load)
+        return self.verdicts[load]
+
+
 @dataclass
 class LoadSearch:
     """A search for the max load.
@@ -59,8 +77,7 @@ class LoadSearch:
         tolerance: The relative width of the bracket that is narrow enough.
         events: Yields the further evidence that a peak must pass, such as that after crashes.
         on_load: Receives each load, with all of its evidence.
-        stop: Returns True once a wide interval is enough.
-        base: The experiment whose plain runs must pass at the low end, if the interval is shown.
+        wide_after_s: Once its loads have taken this much work, a wide interval is enough.
     """
 
     runner: Runner
@@ -69,8 +86,8 @@ class LoadSearch:
     tolerance: float = TOLERANCE
     events: Callable[[Experiment, StoppingRule], Iterable[Evidence]] | None = None
     on_load: Callable[[float, Sequence[Evidence]], None] = lambda factor, evidence: None
-    stop: Callable[[], bool] = lambda: False
-    base: Experiment | None = None
+    wide_after_s: float | None = None
+    _known: _Progress | None = field(default=None, init=False)
 
     def run(
         self, verdict: Sequence[Evidence] = (), *, first_load: float = 1.0, min_load: float = 0.0
@@ -87,6 +104,9 @@ class LoadSearch:
         """
         tester, calculated = self._start(verdict, first_load)
         space = _build_space(tester, calculated, self.tolerance, min_load)
+        known = self._known = _Progress(tester, space, {})
+        if tester.is_reliable(first_load):
+            known.test(first_load)
         # If the estimate is right, this load passes and leaves a bracket that is narrow enough.
         guess = calculated / (1 + self.tolerance) if calculated < math.inf else first_load
         if tester.first_evidence.point_status == "fail":  # The calculation may miss the reason.
@@ -95,11 +115,11 @@ class LoadSearch:
         start = [first_load, guess] if is_known else [guess]
         if tester.bound.factor <= space.hardest:
             start.insert(0, space.hardest)
-        bracket = find_pass_fail_boundary(tester.test, space, start, self.stop)
+        bracket = find_pass_fail_boundary(known.test, space, start, self._is_wide_enough)
         if not is_known and (bracket.passing_bound or 0) < first_load:
             # The summary says whether the current load passes, which only short runs have shown.
             ends = filter(None, (first_load, bracket.passing_bound, bracket.failing_bound))
-            bracket = find_pass_fail_boundary(tester.test, space, ends, self.stop)
+            bracket = find_pass_fail_boundary(known.test, space, ends, self._is_wide_enough)
 
         fine = FINE_FRACTION * self.tolerance
         if (
@@ -110,16 +130,37 @@ class LoadSearch:
             # No margin shows where between them the limit is, and more runs cost little.
             bounds = bracket.passing_bound, bracket.failing_bound
             bracket = find_pass_fail_boundary(
-                tester.test, space._replace(tolerance=fine), bounds, self.stop
+                known.test, space._replace(tolerance=fine), bounds, self._is_wide_enough
             )
-        estimate = estimate_max_load(bracket, tester, fine)
+        return self._conclude(tester, bracket)
+
+    def recall(self) -> MaxLoad | None:
+        """Return the max load from the loads of an unfinished search, if any has passed."""
+        if self._known is None:
+            return None
+        tester, space, verdicts = self._known
+        if not any(each.status == "pass" for each in verdicts.values()):
+            return None
+        return self._conclude(tester, summarize_points(space, verdicts))
+
+    def _is_wide_enough(self) -> bool:
+        assert self._known is not None
+        return self.wide_after_s is not None and self._known.tester.work_s >= self.wide_after_s
+
+    def _conclude(self, tester: LoadTester, bracket: SearchResult) -> MaxLoad:
+        estimate = estimate_max_load(bracket, tester, FINE_FRACTION * self.tolerance)
         is_at_bound = (estimate.value or 0) * (1 + self.tolerance) >= tester.bound.factor
         exhausted = tester.bound.exhausted if is_at_bound else None
         found = MaxLoad(
-            estimate, bracket, tester.peaks, tester.evidence, exhausted, tester.is_costly
+            estimate,
+            bracket,
+            tester.peaks,
+            tester.evidence,
+            exhausted,
+            tester.is_costly,
+            work_s=tester.work_s,
         )
-        found = lower_low_end(tester, found)
-        return accept(self.runner, self.base, found, verdict) if self.base else found
+        return lower_low_end(tester, found)
 
     def _start(self, known: Sequence[Evidence], load: float) -> tuple[LoadTester, float]:
         """Measure the first load. Return a tester with what that shows, and the estimate."""

@@ -41,6 +41,7 @@ class LoadTester:
         bound: The load from which nothing is simulated.
         evidence: The worst evidence at each load that was tested.
         is_costly: Whether a load got only one run, because that takes seconds.
+        work_s: The work of the runs at the loads that were tested after the first.
     """
 
     runner: Runner
@@ -52,6 +53,7 @@ class LoadTester:
     bound: LoadBound = field(default_factory=LoadBound)
     evidence: dict[float, Evidence] = field(default_factory=dict)
     is_costly: bool = False
+    work_s: float = 0.0
 
     @property
     def first_evidence(self) -> Evidence:
@@ -99,9 +101,9 @@ class LoadTester:
             work_s = sum(self.runner.estimate_run_work_s(x.at_load(load)) for x in self.peaks)
         except ScenarioError:  # The evidence reports it.
             return self.rule
-        max_work_s = self.runner.effort.load_s * self.rule.runs / LOAD.runs
+        max_work_s = self.runner.allowances.load_s * self.rule.runs / LOAD.runs
         runs = max(1, int(max_work_s / work_s))
-        self.is_costly |= work_s > self.runner.effort.load_s / LOAD.runs
+        self.is_costly |= work_s > self.runner.allowances.load_s / LOAD.runs
         return self.rule.at_most(runs)
 
     def _hold(self, peak: Experiment, load: float, rule: StoppingRule) -> Evidence:
@@ -128,6 +130,8 @@ class LoadTester:
         if not has_failed and all(each.runs for each in found):
             found += take_until_failure(self._iter_event_evidence(load, rule))
         self.evidence[load] = find_worst(found)
+        if load != self.first_load:
+            self.work_s += sum(self.runner.measure_work_s(each) for each in found if each.runs)
         self.on_load(load, found)
 
     def is_reliable(self, load: float) -> bool:

@@ -37,6 +37,7 @@ from netsim.analysis.compare.row_diff import (
     MIN_RUNS_TO_SEPARATE,
     count_row_tests,
     describe_lasting_harm,
+    is_in_doubt,
     is_newly_unfinished,
     is_riskier,
     lacks_figures,
@@ -535,7 +536,7 @@ def _list_doubts(
     a: ResultData, b: ResultData, renames: Renames, rows: Sequence[RowPair], *, has_figures: bool
 ) -> Iterator[Message]:
     """Yield the reasons, apart from single metrics, for which a regression is not ruled out."""
-    if a.interrupted or b.interrupted:
+    if a.is_cut_short or b.is_cut_short:
         yield message("analysis.side_interrupted")
     dropped = (each for side in (b, a) for each in side.findings if each.kind.lacks_input)
     if first := next(dropped, None):
@@ -547,6 +548,8 @@ def _list_doubts(
     riskier = list(filter(is_riskier, rows))
     if riskier:
         yield message("analysis.rows_riskier", rows=name_rows(riskier))
+    if doubtful := [pair for pair in rows if is_in_doubt(pair) and pair not in riskier]:
+        yield message("analysis.rows_in_doubt", rows=name_rows(doubtful))
     unfinished = list(filter(is_newly_unfinished, rows))
     if unfinished:
         yield message("analysis.rows_unfinished", rows=name_rows(unfinished))

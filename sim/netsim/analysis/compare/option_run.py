@@ -22,7 +22,7 @@ from netsim.analysis.compare.option_steps import list_steps
 from netsim.analysis.compare.options import Plan, list_balanced_services, plan_option
 from netsim.analysis.compare.run_options import RunOptions
 from netsim.analysis.compare.summary_diff import list_new_findings
-from netsim.analysis.experiment.effort import get_effort
+from netsim.analysis.experiment.effort import read_effort
 from netsim.analysis.experiment.models import (
     describe_first_exceeded_hard_limit,
     describe_invalid_scenario,
@@ -131,7 +131,7 @@ def compare_options(
     scenario = model.scenario
     if not scenario.load:
         raise EngineError('--try compares requests, but the scenario has no "load"')
-    effort = get_effort(settings.effort).level
+    effort = read_effort(settings.effort)
     plans = {name: plan_option(name, model) for name in options}
     models = {name: _build_variant(files, overrides, model, x) for name, x in plans.items()}
     progress = settings.progress or ProgressCallbacks()

@@ -7,7 +7,8 @@ last are counted over the same period on both sides.
 A row is worse if its errors last longer or fail more requests: 1.5 times and significantly, twice
 with runs that lie apart, or four times and for over 3 s. Harm to jobs or sessions must exceed 3
 jobs or 3 s. If the nodes are unknown, a service must be down 1.5 times as long by calculation. An
-approximate row that looks worse is first repeated at the full load on both sides.
+approximate row that looks worse is first repeated at the full load on both sides, and so is
+one that is in doubt on either.
 """
 
 from __future__ import annotations
@@ -228,6 +229,11 @@ def _rank_lasting_harm(row: FailureImpact) -> tuple[bool, bool]:
 def is_approximate(pair: RowPair) -> bool:
     """Return whether a side has its figures from a share of the load."""
     return any(row.method == "approximate" for row in pair)
+
+
+def is_in_doubt(pair: RowPair) -> bool:
+    """Return whether the figures of a side may not stand for the whole event at the full load."""
+    return any(row.doubts for row in pair)
 
 
 def is_riskier(pair: RowPair) -> bool:

@@ -25,6 +25,7 @@ from netsim.analysis.compare.row_diff import (
     count_runs,
     describe_lasting_harm,
     is_approximate,
+    is_in_doubt,
     is_riskier,
     lacks_figures,
     list_row_changes,
@@ -99,7 +100,7 @@ def _compare_saved(a: ResultData, b: ResultData, names: tuple[str, str]) -> Comp
     comparison = compare_results(a, b, names, renames)
     efforts = {x.manifest.command and x.manifest.command.effort for x in (a, b)}
     is_alike = len(efforts) == 1 and not (comparison.new_findings or comparison.missing_parts)
-    if is_alike and not a.interrupted and is_only_renamed_or_reordered(a, b, renames):
+    if is_alike and not a.is_cut_short and is_only_renamed_or_reordered(a, b, renames):
         return _compare_with_itself(Side(b), renames, names)
     return comparison
 
@@ -155,7 +156,7 @@ def _open_sides(
 
 def _compare_with_itself(side: Side, renames: Renames, names: tuple[str, str]) -> ComparisonData:
     comparison = _Gate((side, side), names, may_add_own_runs=False).compare()
-    undecided = comparison.undecided if side.result.interrupted else ()
+    undecided = comparison.undecided if side.result.is_cut_short else ()
     notes = (message("analysis.same_system"),)
     update = {"renamed": renames.changed, "notes": notes, "undecided": undecided}
     return comparison.model_copy(update=update)
@@ -185,17 +186,19 @@ class _Gate:
             self._repeat_rows(
                 [*filter(_is_simulated_once, self._pair_rows()), *self._list_suspects()], 1
             )
+            self._repeat_rows(list(filter(is_in_doubt, self._pair_rows())), 1)
             return
         if all(_has_matrix(side.result) for side in self._sides):
             for side in self._sides:
                 side.complete_matrix()
         self._repeat_rows([pair for pair in self._pair_rows() if _is_simulated_once(pair)], 1)
         self._repeat_rows([x for x in self._list_suspects() if is_approximate(x)], 1)
+        self._repeat_rows(list(filter(is_in_doubt, self._pair_rows())), 1)
         for own_runs, row_runs in RUNS_BY_ROUND:
             # One run of a row can be far worse than another by chance.
             self._repeat_rows(self._list_suspects(), row_runs)
             comparison = self.compare()
-            if comparison.regression or not all(side.has_budget for side in self._sides):
+            if comparison.regression:
                 return
             self._add_own_runs([x for x in comparison.differences if x.is_undecided], own_runs)
 
@@ -234,7 +237,7 @@ class _Gate:
 
 def _has_matrix(result: ResultData) -> bool:
     command = result.manifest.command
-    return command is not None and command.has_failure_matrix and not result.interrupted
+    return command is not None and command.has_failure_matrix and not result.is_cut_short
 
 
 def _is_simulated_once(pair: RowPair) -> bool:

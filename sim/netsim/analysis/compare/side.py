@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 
 from netsim.analysis.compare.calculated import calculate_capacity_rps
 from netsim.analysis.experiment.evidence import find_worst, take_until_failure
+from netsim.analysis.experiment.needs import Need, OutOfBudget
 from netsim.analysis.experiment.stopping import PEAK, StoppingRule
-from netsim.analysis.failures.schedule import simulate_all_rows, simulate_in_full
+from netsim.analysis.failures.matrix import FailureMatrix
+from netsim.analysis.failures.refinement import simulate_all_rows
+from netsim.analysis.failures.requested import BATCH_SIZE, simulate_in_full
 from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.run import OpenRun
 from netsim.core.stats.intervals import Estimate
@@ -26,10 +31,18 @@ class Side:
     result: ResultData
     run: OpenRun | None = None
 
-    @property
-    def has_budget(self) -> bool:
-        """Whether it can get further runs."""
-        return bool(self.run and not self.result.interrupted and self.run.answer.runner.left_s > 0)
+    def __post_init__(self) -> None:
+        if self.run:
+            self.run.answer.runner.scheduler.add_round()
+
+    def _refine(self, simulate: Callable[[], object]) -> None:
+        """Ask for further runs, and take the result with those that fit the budget."""
+        if self.run is None or self.result.is_cut_short:
+            return
+        scheduler = self.run.answer.runner.scheduler
+        with suppress(OutOfBudget):  # What it would have decided stays undecided.
+            scheduler.call(simulate, Need.DOUBT if scheduler.admits(Need.DOUBT) else Need.VERDICT)
+        self.result = self.run.build()
 
     def calculate_capacity_rps(self) -> float | None:
         """Return the calculated capacity, which a saved result does not have."""
@@ -40,28 +53,24 @@ class Side:
         """Give the scenario itself this many runs, of the same length, if the budget allows."""
         if not self.run or self.result.manifest.runs >= total:
             return
-        answer = self.run.answer
-        if not answer.runner.can_afford((total - answer.original.runs) * answer.run_size.work_s):
-            return
+        run = self.run
+        answer = run.answer
         rule = StoppingRule.exactly(total)._replace(may_extend=answer.rule.may_extend)
-        self.run.replace_own_runs(answer.runner.decide(answer.original.experiment, rule))
-        self.result = self.run.build()
+        experiment = answer.original.experiment
+        self._refine(lambda: run.replace_own_runs(answer.runner.decide(experiment, rule)))
 
     def complete_matrix(self) -> None:
         """Simulate the rows that `netsim run` leaves out if the load is assumed."""
         if self.run and self.run.answer.matrix is None:
-            matrix = self.run.answer.screen_matrix()
-            if matrix.series:
-                simulate_all_rows(matrix)
-            self.result = self.run.build()
+            answer = self.run.answer
+            self._refine(lambda: simulate_all_rows(answer.screen_matrix()))
 
     def repeat_rows(self, rows: Sequence[FailureImpact], total: int) -> None:
-        """Give some rows this many runs at the full load."""
-        cases = self._find_cases(rows)
+        """Give some rows this many runs at the full load, one after another as far as they fit."""
+        cases = [each for each in self._find_cases(rows) if len(each.runs) < total]
         if self.run and cases:
             matrix = self.run.answer.screen_matrix()
-            simulate_in_full(matrix, cases, total)
-            self.result = self.run.build()
+            self._refine(partial(_repeat_in_turn, matrix, cases, total))
 
     def _find_cases(self, rows: Sequence[FailureImpact]) -> list[CaseSeries]:
         matrix = self.run.answer.matrix if self.run else None
@@ -72,6 +81,9 @@ class Side:
 
     def test_load(self, rps: float) -> None:
         """Narrow the interval of the max load by the verdict at one load."""
+        self._refine(lambda: self._test_load(rps))
+
+    def _test_load(self, rps: float) -> None:
         capacity = self.result.summary.capacity
         load_rps = self.result.summary.load_rps
         if not (self.run and self.run.answer.limits and capacity and load_rps):
@@ -90,8 +102,13 @@ class Side:
             return
         factor = narrowed.map_increasing(lambda each: each / load_rps)
         answer.update(capacity=capacity.model_copy(update={"rps": narrowed, "factor": factor}))
-        self.result = self.run.build()
+
+
+def _repeat_in_turn(matrix: FailureMatrix, cases: Sequence[CaseSeries], total: int) -> None:
+    """Repeat a few rows at a time, so that those before the end of the budget get their runs."""
+    for start in range(0, len(cases), BATCH_SIZE):
+        simulate_in_full(matrix, cases[start : start + BATCH_SIZE], total)
 
 
 def _identify(row: FailureCase) -> tuple[object, ...]:
-    return row.kind, row.target, row.has_leader, row.equivalent, row.services
+    return row.kind, row.target, row.has_leader, row.unlucky, row.services

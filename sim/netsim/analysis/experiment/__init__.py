@@ -9,7 +9,8 @@ experiment comes next, but changes neither the system nor the checks. Read these
 2. `runner` chooses the runs, and `peak_rules` the peaks of a verdict. `batches` and `event_runs`
    get runs from `run_store` until `stopping`, with `one_run`, is satisfied.
    `judging` checks them.
-3. `effort` has the budget, and `budget` its shares, to which `run_store` charges each run.
+3. `run_store` bids for each run. The `scheduler` awards the `bids` in the order of `needs`, within
+   the budget of the `effort`. `allowances` has the sizes of single experiments.
 4. `evidence` holds the checks and measurements, and `replay` writes them as `netsim run` commands.
    `improvement` says whether the figures of one experiment are better than those of another.
 """

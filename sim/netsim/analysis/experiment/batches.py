@@ -13,22 +13,22 @@ from __future__ import annotations
 
 import math
 import time
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
 
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import (
     Experiment,
 )
 from netsim.analysis.experiment.judging import judge_runs
-from netsim.analysis.experiment.run_store import NoRunError, RunStore, fingerprint_scenario
+from netsim.analysis.experiment.run_store import NoRunError, Order, RunStore, fingerprint_scenario
 from netsim.analysis.experiment.short_runs import (
     is_too_short,
 )
 from netsim.analysis.experiment.slow_reactions import explain_near_reaction
 from netsim.analysis.experiment.stopping import StoppingRule
-from netsim.core.errors import NetsimError
 from netsim.core.stats.sequential import INITIAL_REPLICATIONS
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import RunRecord
@@ -53,9 +53,9 @@ class BatchSampler:
         self._job = store.create_job(experiment, model)
         self._scenario_key = fingerprint_scenario(model.scenario)
         self._deadline_s = time.perf_counter() + (rule.max_time_s or math.inf)
+        self._estimate_s = cache(partial(store.estimate_run_work_s, experiment))
         self._wanted_runs = rule.min_runs
         self._runs_after_each_batch: list[int] = []
-        self._ahead_by_index: dict[int, RunRecord] = {}
         self.records: dict[int, RunRecord] = {}
         self.is_short = bool(experiment.period and rule.early_precision)
 
@@ -86,39 +86,24 @@ class BatchSampler:
         return self._experiment.extend(evidence.metrics, evidence.checks) is not None
 
     def _simulate_batch(self) -> None:
-        """Simulate the runs that are missing, and let idle workers start on the next batch."""
-        executor = self._store.executor
+        """Simulate the runs that are missing, and name those of the next batch to idle workers."""
         rule = self._rule
-        first = len(self.records)
-        idle_workers = (first - self._wanted_runs) % executor.jobs
-        likely_runs = max(self._wanted_runs, rule.runs, min(rule.max_runs, INITIAL_REPLICATIONS))
-        end = min(self._wanted_runs + idle_workers, likely_runs)
-        executor.map(self._add_run, range(first, end))
+        likely_runs = max(rule.runs, min(rule.max_runs, INITIAL_REPLICATIONS))
+        likely = [self._order(number) for number in range(self._wanted_runs, likely_runs)]
+        missing = range(len(self.records), self._wanted_runs)
+        self._store.map(partial(self._add_run, likely), missing)
 
-    def _add_run(self, number: int) -> None:
-        index = self._experiment.first_run + number
-        if number >= self._wanted_runs:
-            self._simulate_ahead(index)
-            return
-        run_key = (self._scenario_key, self._job.seed, index)
-        create = partial(self._fetch, index)
+    def _add_run(self, likely: Sequence[Order], number: int) -> None:
+        order = self._order(number)
+        is_last = number + 1 == self._wanted_runs
+        fetch = partial(self._store.fetch_run, order, likely if is_last else ())
         with suppress(NoRunError):  # Time is up.
-            record = self._store.get_or_create_run(run_key, self._model, create)
-            self._store.count_run(self._job, self._scenario_key, record)
-            self.records[number] = record
+            self.records[number] = self._store.get_or_create_run(order.key, self._model, fetch)
 
-    def _simulate_ahead(self, index: int) -> None:
-        """Simulate a run that is not wanted yet, if a worker would otherwise wait for the batch."""
-        if not self._store.executor.has_spare_worker:
-            return
-        if len(self.records) >= self._wanted_runs or index in self._ahead_by_index:
-            return
-        with suppress(NetsimError):  # It is raised again if the run is needed.
-            self._ahead_by_index[index] = self._store.fetch_run(self._job, index, self._is_late)
-
-    def _fetch(self, index: int) -> RunRecord:
-        record = self._ahead_by_index.get(index)
-        return record or self._store.fetch_run(self._job, index, self._is_late)
+    def _order(self, number: int) -> Order:
+        index = self._experiment.first_run + number
+        key = self._scenario_key, self._job.seed, index
+        return Order(key, self._job, index, self._estimate_s, self._is_late)
 
     def _list_consecutive_runs(self) -> list[RunRecord]:
         """Return the runs before the first gap. Keeping later ones would favor the quick ones."""

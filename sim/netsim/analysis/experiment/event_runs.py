@@ -5,10 +5,12 @@ Each run ends when the event is over, which `Observation` decides.
 
 from __future__ import annotations
 
+from collections.abc import Hashable, Mapping
 from dataclasses import replace
 from functools import partial
 from itertools import islice
 
+from netsim.analysis.experiment.case import Case, iter_run_indexes
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import (
     Event,
@@ -20,11 +22,13 @@ from netsim.analysis.experiment.observation import (
     CaseRun,
     EndOfRunTest,
     Observation,
+    SharedRun,
 )
 from netsim.analysis.experiment.run_length import (
     RunPeriod,
 )
-from netsim.analysis.experiment.run_store import RunStore, fingerprint_scenario
+from netsim.analysis.experiment.run_store import Order, RunStore, fingerprint_scenario
+from netsim.analysis.experiment.step_sample import StepSample
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import RunRecord
@@ -66,13 +70,28 @@ class EventSampler:
         wanted_runs = rule.min_runs
         while True:
             batch = islice(indexes, wanted_runs - len(self._runs))
-            self._runs += self._store.executor.map(partial(self._get_run, pilot), batch)
+            self._runs += self._store.map(partial(self._get_run, pilot), batch)
             evidence = judge_event_runs(self._experiment, event, self._model, self._runs)
             wanted_runs = rule.count_runs(evidence)
             if wanted_runs <= len(self._runs):
                 return evidence
 
+    def observe_together(
+        self, pilot: RunRecord, samples: Mapping[Case, StepSample | None]
+    ) -> SharedRun:
+        """Return one run of several events, each with the steps of its sample."""
+        index = next(iter_run_indexes(self._model, self._job.seed, list(samples)))
+        _, observation = self._prepare(pilot, index, samples)
+        return observation.observe_all()
+
     def _get_run(self, pilot: RunRecord, index: int) -> CaseRun:
+        key, observation = self._prepare(pilot, index, {})
+        return self._store.get_or_create_run(key, self._model, observation.observe)
+
+    def _prepare(
+        self, pilot: RunRecord, index: int, samples: Mapping[Case, StepSample | None]
+    ) -> tuple[Hashable, Observation]:
+        """Return the key of a run, and the means to simulate it."""
         case = self._event.case
         # A changed swarm may have other timers.
         lasting_per_s = 0.0 if self._experiment.changes else self._event.lasting_per_s
@@ -88,27 +107,31 @@ class EventSampler:
             self._experiment.scenario.duration,
             pilot.events,
             pilot.duration_ps,
+            *((each.label, sample and sample.steps) for each, sample in samples.items()),
         )
-        observation = Observation(
+        key = self._scenario_key, self._job.seed, index, end_key
+        job = self._job._replace(end_key=end_key)
+        return key, Observation(
             model=self._model,
             case=case,
             pilot=pilot,
-            simulate=partial(self._simulate_variant, self._job._replace(end_key=end_key), index),
+            simulate=partial(self._simulate_variant, key, job, index),
             judge=partial(judge_window, self._experiment.scenario.duration),
             full_load=self._experiment.loaded,
             extent=self._event.extent,
             lasting_per_s=lasting_per_s,
+            samples=samples,
         )
-        run_key = (self._scenario_key, self._job.seed, index, end_key)
-        return self._store.get_or_create_run(run_key, self._model, observation.observe)
 
     def _simulate_variant(
         self,
+        key: Hashable,
         job: SimulationJob,
         index: int,
         variant: Scenario,
         period: RunPeriod,
         watch: EndOfRunTest,
+        work_s: float,
     ) -> tuple[Scenario, RunRecord]:
         # Events, run lengths and fewer requests change nothing that the model holds.
         scenario = set_period(variant, period)
@@ -117,6 +140,4 @@ class EventSampler:
             is_finished=watch,
             built_from=job.model.scenario,
         )
-        record = self._store.fetch_run(job, index)
-        self._store.count_run(job, fingerprint_scenario(scenario), record)
-        return scenario, record
+        return scenario, self._store.fetch_run(Order(key, job, index, lambda: work_s))

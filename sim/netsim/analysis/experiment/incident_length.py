@@ -28,7 +28,7 @@ from netsim.analysis.experiment.recovery_watch import (
     Schedule,
 )
 from netsim.analysis.experiment.run_length import RunPeriod
-from netsim.analysis.experiment.run_store import RunStore, fingerprint_scenario
+from netsim.analysis.experiment.run_store import Order, RunStore, fingerprint_scenario
 from netsim.core.time_units import PS_PER_S
 from netsim.network.model.entities import Model
 from netsim.network.model.swarm_constants import load_swarm_constants
@@ -141,9 +141,9 @@ class IncidentWatcher:
             end_key=(*schedule, self.pilot.events, self.pilot.duration_ps),
             built_from=model.scenario,
         )
-        record = self.store.fetch_run(job, index)
-        self.store.count_run(job, fingerprint_scenario(scenario), record)
-        return record
+        key = fingerprint_scenario(scenario), job.seed, job.end_key, index
+        work_s = estimate_run_work_s(model, self.pilot, schedule.settled_by_s)
+        return self.store.fetch_run(Order(key, job, index, lambda: work_s))
 
 
 def _judge_nothing(model: Model, window: RunRecord) -> list[ThresholdResult]:

@@ -128,6 +128,11 @@ def judge_event_runs(
     return Evidence(experiment, checks, case_runs=tuple(runs), tail=tail)
 
 
+def judge_shared_run(experiment: Experiment, run: CaseRun) -> Evidence:
+    """Return the evidence of one event in a run that it has shared. That passes no check."""
+    return Evidence(experiment, [], case_runs=(run,))
+
+
 def _judge_tails(experiment: Experiment, model: Model, runs: Sequence[CaseRun]) -> Evidence | None:
     """Return the evidence on the state that the runs of an event leave."""
     if any(harm.is_ongoing for run in runs for harm in run.impact.harms.values()):

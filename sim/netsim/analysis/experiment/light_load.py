@@ -23,7 +23,6 @@ from netsim.results.impact.recovery import MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS
 from netsim.results.records.accounts import BACKGROUND_KINDS
 from netsim.results.records.run_record import JobInterruption, RunRecord
 from netsim.results.schema.place import Place
-from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.load_factor import list_request_workloads
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.replace import replace_values
@@ -51,17 +50,6 @@ def thin_pools(scenario: Scenario, share: float) -> Scenario:
             size = max(round(share * policy.pool), min(policy.pool, MIN_POOL_SIZE))
             values["load", name, "connection"] = policy.replace(pool=size)
     return replace_values(scenario, values)
-
-
-def hasten_update(scenario: Scenario, service: str) -> Scenario:
-    """Return a scenario that replaces a service's tasks at once, if no request can notice that.
-
-    An agent on each of hundreds of nodes takes hours to update one task at a time.
-    """
-    needs_room = scenario.services[service].update_config.order == "start-first"
-    if needs_room or service not in list_unreached_services(scenario):
-        return scenario
-    return replace_values(scenario, {("services", service, "update_config", "parallelism"): 0})
 
 
 def measure_share(full: Scenario, light: Scenario, place: Place, share: float) -> float:

@@ -1,8 +1,8 @@
 """Supplies single runs, and counts what they cost.
 
 A run comes from memory if it is still there, or else from the cache on disk, or else from the
-simulator. Each distinct run is charged to the budget once, wherever it came from, so that no
-decision depends on what happens to be cached.
+simulator. Each distinct run is bid for once, wherever it comes from, so that no decision depends on
+what happens to be cached.
 
 Most of a large run is the counters of its resources, tasks and workloads. Before each new run, they
 are paged out to a temporary file (`core/paging.py`). A step that reads them gets a copy, so it must
@@ -13,27 +13,22 @@ from __future__ import annotations
 
 import hashlib
 import math
-import operator
 from collections import deque
-from collections.abc import Callable, Hashable, Iterator, Sized
-from contextlib import contextmanager
-from copy import copy, deepcopy
-from dataclasses import dataclass, field, replace
+from collections.abc import Callable, Hashable, Iterable, Sequence, Sized
+from dataclasses import InitVar, dataclass, field, replace
 from functools import partial
-from typing import Any, Self, TypeVar
+from typing import Any, NamedTuple, TypeVar, cast
 from weakref import WeakValueDictionary
 
-from netsim.analysis.experiment.budget import Ledger
-from netsim.analysis.experiment.effort import EFFORTS, Effort
-from netsim.analysis.experiment.experiment import (
-    Experiment,
-)
-from netsim.analysis.experiment.observation import (
-    CaseRun,
-)
+from netsim.analysis.experiment.allowances import Allowances, load_allowances
+from netsim.analysis.experiment.bids import Bid, Outcome
+from netsim.analysis.experiment.effort import Budget
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.needs import Need
+from netsim.analysis.experiment.observation import CaseRun
+from netsim.analysis.experiment.scheduler import Scheduler
 from netsim.core.digests import DigestCache
 from netsim.core.errors import Interrupted, NetsimError
-from netsim.core.missing_parts import discard_errors
 from netsim.core.paging import Pageable, PagedMapping, PagedSequence, Pager
 from netsim.network.model.entities import Model
 from netsim.results.records.run_record import RunRecord
@@ -44,6 +39,7 @@ from netsim.simulation.runner.executor import Executor
 from netsim.simulation.runner.models import ModelCache
 from netsim.simulation.runner.run import SimulationJob, simulate_replication
 from netsim.simulation.runner.work import RunSize, measure_run
+from netsim.simulation.runner.workload_size import estimate_workload_size
 
 #: The latest runs are kept even if no evidence refers to them, up to this many tasks in total.
 MAX_KEPT_TASKS = 20_000
@@ -53,111 +49,93 @@ MIN_TASKS_PER_RUN = 200
 MIN_PAGED_RESOURCES = 300
 
 _Run = TypeVar("_Run", RunRecord, CaseRun)
+_Item = TypeVar("_Item")
+_Result = TypeVar("_Result")
 
 
 class NoRunError(NetsimError):
-    """A run was not simulated, for lack of time or budget."""
+    """A run was not simulated, because the time for a precision is up."""
 
 
-class _EndOfPrefetchError(Exception):
-    """Ends a prefetch. After a `NoRunError`, its experiment would ask for the run again."""
+class Order(NamedTuple):
+    """One run of a job.
+
+    Attributes:
+        key: Equal for orders that give the same record.
+        job: The job.
+        run_index: The index of the run.
+        estimate_s: Returns its expected work.
+        is_late: Returns True to give it up.
+    """
+
+    key: Hashable
+    job: SimulationJob
+    run_index: int
+    estimate_s: Callable[[], float]
+    is_late: Callable[[], bool] = lambda: False
 
 
 @dataclass
 class RunStore:
     """The runs of one command, with the means to simulate more and the totals of their cost.
 
-    Read the totals only while nothing is being simulated, so that no decision depends on the
-    number of jobs.
-
     Attributes:
         executor: Where the runs are simulated.
-        effort: The budget, and the other limits on the work.
+        allowances: The sizes of experiments.
         seed: The seed that all experiments share, so that they differ only by their changes.
         engine: The simulation engine.
         stop: Returns True to interrupt.
         on_progress: Called regularly while a run is simulated.
         cache: Where runs are kept between commands.
         fitted_size: The number of jobs is fitted again to a swarm with more nodes and tasks.
+        budget: Where the scheduler ends.
         runs: The distinct runs so far.
         events: Their events.
     """
 
     executor: Executor = field(default_factory=Executor)
-    effort: Effort = field(default_factory=Effort)
+    allowances: Allowances = field(default_factory=load_allowances)
     seed: int = 1
     engine: str = "fast"
     stop: Callable[[], bool] = lambda: False
     on_progress: Callable[[], None] = lambda: None
     cache: RunCache | None = None
     fitted_size: float = math.inf
+    budget: InitVar[Budget | None] = None
     runs: int = 0
     events: int = 0
 
-    def __post_init__(self) -> None:
+    def __post_init__(self, budget: Budget | None) -> None:
         """Start without models and runs."""
         self.models = ModelCache()
+        self.scheduler = Scheduler(self.executor, budget or Budget())
         self._kept = WeakValueDictionary[Hashable, Any]()
         self._latest = deque[object]()
-        self.ledger = Ledger()
+        self._paid = set[Hashable]()
         self._pager = Pager()
-        self._may_start: Callable[[], bool] = lambda: True
 
-    @property
-    def work_s(self) -> float:
-        """The work of the runs so far, and of the calculations between them."""
-        return self.ledger.work_s
+    def map(self, decide: Callable[[_Item], _Result], items: Iterable[_Item]) -> list[_Result]:
+        """Return `decide` of each item. The experiments of all items are simulated side by side."""
+        return self.scheduler.map(decide, list(items))
 
-    @property
-    def left_s(self) -> float:
-        """The work that is left of the current share. It is negative once that is exceeded."""
-        return self.ledger.compute_left_s(self.effort.budget_s)
+    def set_need(self, need: Need) -> None:
+        """Say how urgent the following runs of the current figure are."""
+        self.scheduler.set_need(need)
 
-    def can_afford(self, work_s: float) -> bool:
-        """Return whether the budget has room for this much work."""
-        return work_s <= max(0.0, self.left_s)
+    def estimate_run_work_s(self, experiment: Experiment) -> float:
+        """Return the expected work of one run of an experiment without an event.
 
-    def is_over_budget(self) -> bool:
-        """Return whether the budget is spent."""
-        return self.left_s <= 0
-
-    @contextmanager
-    def outside_budget(self) -> Iterator[None]:
-        """Do work that the user has asked for. Only the largest budget limits it."""
-        started_s = self.work_s
-        self.ledger.grant(EFFORTS["full"].budget_s)
-        try:
-            yield
-        finally:
-            self.ledger.grant(self.work_s - started_s - EFFORTS["full"].budget_s)
-
-    def prefetch_during(self, work: Callable[[], None], later: Callable[[Self], None]) -> None:
-        """Do some work, while idle workers fill the cache with the runs that `later` asks for.
-
-        That gets a copy of this store with its own budget, so it changes no result. It ends at the
-        first run that it wants after the work is done.
+        Raises:
+            ScenarioError: The experiment is not a valid scenario.
         """
-        if not (self.cache and self.executor.uses_workers):
-            work()
-            return
-        is_done = False
-
-        def work_and_finish() -> None:
-            nonlocal is_done
-            work()
-            is_done = True
-
-        def prefetch() -> None:
-            if is_done:
-                return
-            other = copy(self)
-            other.ledger = deepcopy(self.ledger)
-            other._kept, other._latest = self._kept.copy(), deque()
-            other._may_start = lambda: not is_done
-            with discard_errors():
-                later(other)
-
-        self.executor.map(operator.call, [work_and_finish, prefetch])
+        scenario = experiment.build()
+        model = self.models.get(scenario)
+        if experiment.length:
+            length_ps = scenario.warmup_ps + scenario.duration
+            events = experiment.length.events_per_ps * experiment.request_factor * length_ps
+        else:
+            events = estimate_workload_size(model)["event"]
+        return RunSize.of_setup(model).with_steady_load(events).work_s
 
     def create_job(self, experiment: Experiment, model: Model) -> SimulationJob:
         """Return the job for an experiment's runs, and fit the executor to its swarm."""
@@ -173,33 +151,53 @@ class RunStore:
         seed = self.seed + experiment.seed_offset
         return SimulationJob(model, check_engine(engine, model.scenario), seed, is_trial)
 
-    def fetch_run(
-        self, job: SimulationJob, index: int, is_late: Callable[[], bool] = lambda: False
-    ) -> RunRecord:
-        """Return a run from the cache on disk, or else simulate it.
+    def fetch_run(self, order: Order, likely: Sequence[Order] = ()) -> RunRecord:
+        """Return a run once the scheduler has room for it. Every run starts here.
+
+        Args:
+            order: The run.
+            likely: Those that will probably follow, which idle workers may start.
 
         Raises:
             Interrupted: `stop` returned True before the run had finished.
-            NoRunError: `is_late` returned True before the run had finished.
+            NoRunError: `order.is_late` returned True before the run had finished.
+            OutOfBudget: The run does not fit.
         """
+        if order.key in self._paid:  # It has only left the memory.
+            return cast("RunRecord", self._simulate(order, math.inf).value)
+        following = [self._bid_for(each) for each in likely if each.key not in self._paid]
+        record: RunRecord = self.scheduler.ask(self._bid_for(order)._replace(likely=following))
+        if order.key not in self._paid:  # Another figure may have waited for the same run.
+            self._paid.add(order.key)
+            self.runs += 1
+            self.events += record.events
+        return record
+
+    def _bid_for(self, order: Order) -> Bid:
+        return Bid(order.key, order.estimate_s(), partial(self._simulate, order))
+
+    def _simulate(self, order: Order, cap_s: float) -> Outcome:
+        """Take a run from the cache on disk, or else simulate it."""
 
         def should_stop() -> bool:
             self.on_progress()
-            return self.stop() or is_late()
+            return self.stop() or order.is_late()
 
-        if not self._may_start():
-            raise _EndOfPrefetchError
         self.page_out()
-        simulate = partial(simulate_replication, job, index, self.executor, should_stop)
+        job = order.job._replace(max_work_s=cap_s)
+        simulate = partial(simulate_replication, job, order.run_index, self.executor, should_stop)
         if self.cache and not should_stop():
-            record = self.cache.get(job, index, simulate)
+            record = self.cache.get(job, order.run_index, simulate)
         else:
             record = simulate()
-        if record is None:
-            if is_late() and not self.stop():
-                raise NoRunError
+        if record:
+            work_s = measure_run(job.model, record).work_s
+            return Outcome(self._page_record(record), work_s)
+        if self.stop():
             raise Interrupted
-        return self._page_record(record)
+        if order.is_late():
+            raise NoRunError
+        return Outcome(None, math.inf)
 
     def _page_record(self, record: RunRecord) -> RunRecord:
         """Return a record whose large parts leave the memory before each later run."""
@@ -237,18 +235,18 @@ class RunStore:
         if len(resources) >= MIN_PAGED_RESOURCES and isinstance(resources, Pageable):
             self._pager.add(resources)
 
-    def count_run(self, job: SimulationJob, scenario_key: Hashable, record: RunRecord) -> None:
-        """Charge a run to the budget, unless it has been charged before."""
-        run_key = (scenario_key, job.seed, record.replication, record.events)
-        if self.ledger.claim(run_key):
-            return
-        self.runs += 1
-        self.events += record.events
-        self.ledger.charge(measure_run(job.model, record).work_s, run_key)
-
     def count_calculations(self, model: Model, count: int) -> None:
-        """Charge the budget for variants of a swarm that were built and calculated, but not run."""
-        self.ledger.charge(count * RunSize.of_setup(model).calculation_work_s)
+        """Bid for variants of a swarm that are built and calculated, but not run.
+
+        Raises:
+            OutOfBudget: They do not fit.
+        """
+        self.count_work(count * RunSize.of_setup(model).calculation_work_s)
+
+    def count_work(self, work_s: float) -> None:
+        """Bid for some work that is no run."""
+        if work_s:
+            self.scheduler.ask(Bid(object(), work_s))
 
     def get_or_create_run(self, key: Hashable, model: Model, create: Callable[[], _Run]) -> _Run:
         """Return the run that is in memory under a key, or else create it and keep it there."""

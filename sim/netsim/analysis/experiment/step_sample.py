@@ -1,9 +1,9 @@
 """Lets some steps of a long drain or update stand for all of them.
 
-Their harm adds up only if no step leaves anything behind for the next. So there is no sample if
-sessions move on, restart attempts are counted, or callers keep an address for longer than half of
-it. One that leaves dead connections or badly served clients is discarded, and so is that of an
-update which fails many requests.
+Their harm adds up only if no step leaves anything behind for the next. So a sample is in doubt if
+sessions move on, restart attempts are counted, callers keep an address for longer than half of it,
+or it moves only one task of each service. So is one that leaves dead connections or badly served
+clients, and that of an update which fails many requests.
 """
 
 from __future__ import annotations
@@ -24,6 +24,7 @@ from netsim.results.impact.outcome import ClientImpact
 from netsim.results.records.accounts import WORK_KINDS
 from netsim.results.records.run_record import JobInterruption
 from netsim.results.schema.place import Place
+from netsim.scenario.fan_out import get_fan_out
 
 #: An update gets this share of its batches, and at least the second number of them.
 BATCH_SHARE, MIN_BATCHES = 0.2, 2
@@ -45,6 +46,7 @@ class StepSample(NamedTuple):
         nodes: For a drain, the nodes in their order.
         weights: The tasks of a service, or the nodes of a node's group, that each sampled one
             stands for.
+        is_additive: Whether the scenario lets no step leave anything behind for the next.
     """
 
     steps: int
@@ -52,6 +54,7 @@ class StepSample(NamedTuple):
     tasks: int = 0
     nodes: tuple[str, ...] = ()
     weights: Mapping[str, float] = {}
+    is_additive: bool = True
 
     @property
     def share(self) -> float:
@@ -99,17 +102,25 @@ def choose_step_sample(model: Model, case: Case) -> StepSample | None:
     """Return the sample of a drain or update, or None if it has to run whole."""
     scenario = model.scenario
     is_update = case.description.kind == "update"
-    if not (is_update or case.drained) or scenario.sessions:
+    if not (is_update or case.drained):
         return None
     names = {case.subject} if is_update else set(case.description.services)
     specs = [scenario.services[name] for name in names]
+
+    def sample_for(min_s: float, per_kind: int) -> StepSample:
+        if is_update:
+            return _sample_batches(model, case.subject, min_s)
+        return _sample_nodes(model, case, min_s / min(map(estimate_replacement_s, specs)), per_kind)
+
     min_s = ADDRESS_LIFETIMES * max(iter_address_lifetimes_s(scenario, names), default=0)
-    if min_s == math.inf or any(spec.restart_policy.max_attempts for spec in specs):
-        return None
-    if is_update:
-        sample = _sample_batches(model, case.subject, min_s)
-    else:
-        sample = _sample_nodes(model, case, min_s / min(map(estimate_replacement_s, specs)))
+    paths = (get_fan_out(scenario, name).requests_by_endpoint for name in scenario.sessions)
+    has_sessions = any(not is_update or case.subject in path for path in paths)
+    is_counted = any(spec.restart_policy.max_attempts for spec in specs)
+    if min_s < math.inf and not (has_sessions or is_counted):
+        sample = sample_for(min_s, DRAINED_PER_KIND)
+        if sample.share <= MAX_STEP_SHARE:
+            return sample
+    sample = sample_for(0, 1)._replace(is_additive=False)
     return sample if sample.share <= MAX_STEP_SHARE else None
 
 
@@ -122,7 +133,7 @@ def _sample_batches(model: Model, name: str, min_s: float) -> StepSample:
     return StepSample(batches, all_batches, tasks=batches * size)
 
 
-def _sample_nodes(model: Model, case: Case, min_nodes: float) -> StepSample:
+def _sample_nodes(model: Model, case: Case, min_nodes: float, per_kind: int) -> StepSample:
     """Return the first nodes that have some tasks of every service, and are of every group."""
     kinds_by_node = group_by_key((task.node.name, task.endpoint) for task in model.tasks.values())
     nodes = [name for name in case.drained if name in kinds_by_node]
@@ -132,7 +143,7 @@ def _sample_nodes(model: Model, case: Case, min_nodes: float) -> StepSample:
     drained = Counter[str]()
     chosen: list[str] = []
     for name in nodes:
-        is_needed = any(drained[kind] < DRAINED_PER_KIND for kind in kinds_by_node[name])
+        is_needed = any(drained[kind] < per_kind for kind in kinds_by_node[name])
         if is_needed or len(chosen) < min_nodes:
             chosen.append(name)
             drained.update(kinds_by_node[name])

@@ -60,8 +60,6 @@ MAX_UNMERGED_NODE_CASES = 8
 MAX_SEPARATED_WORKLOADS = 4
 #: The traffic at stake differs by at most this factor within a class.
 MAX_STAKE_RATIO = 2
-#: The same for stand-ins, from the finest to the coarsest.
-STAND_IN_RATIOS = (MAX_STAKE_RATIO, MAX_STAKE_RATIO**2, math.inf)
 _Item = TypeVar("_Item")
 
 
@@ -223,9 +221,14 @@ def find_stand_ins(
 
     def identify(outlook: Outlook) -> Hashable:
         case = outlook.case
-        if case.description.kind not in ("node", "update") or case.description.unlucky:
+        if case.description.kind not in ("zone", "node", "update") or case.description.unlucky:
             return case
-        groups = tuple(model.nodes[node].group for node in case.nodes)
+        groups: Hashable = tuple(model.nodes[node].group for node in case.nodes)
+        if case.description.kind == "zone":
+            groups = (
+                frozenset(model.nodes[node].group for node in case.nodes),
+                case.services_only_on_this_node,
+            )
         return case.description.kind, case.has_leader, groups, outlook.ending
 
     stand_ins = {}

@@ -74,6 +74,12 @@ class Usage(NamedTuple):
         """The swarm before the event."""
         return self.screener.model
 
+    def list_services(self) -> Iterable[str]:
+        """Return the services and containers whose work the run has counted."""
+        counted = {place.name for place in self.run.record.accounts if place.kind == "service"}
+        names = self.model.scenario.endpoints
+        return [name for name in names if name in counted] if self.run.is_shared else names
+
     def is_shared(self, names: Iterable[str]) -> bool:
         """Return whether a workload that the run leaves out reaches one of some services."""
         reaching = self.screener.traffic.workloads
@@ -175,7 +181,7 @@ def _of_tasks(
     """Return the test of a bound on the requests that each task of a service holds."""
 
     def iter_fills(usage: Usage) -> Iterator[Fill]:
-        for name in usage.model.scenario.endpoints:
+        for name in usage.list_services():
             slots = count_slots(usage.model, name) if usage.model.tasks_of(name) else math.inf
             if slots < math.inf:
                 yield from usage.fill(f"{name}/{key}", name, slots, measure(usage, name))
@@ -312,10 +318,12 @@ class Bound(NamedTuple):
     Attributes:
         causes: What is recorded for the requests that it delays or refuses.
         iter_fills: Yields each one that a swarm has.
+        is_measured: Whether its use is read from the run, and not calculated for the event.
     """
 
     causes: tuple[CauseCode, ...]
     iter_fills: Callable[[Usage], Iterator[Fill]]
+    is_measured: bool = True
 
 
 BOUNDS = {
@@ -334,6 +342,7 @@ BOUNDS = {
     "tables": Bound(
         (CauseCode.PORTS, CauseCode.GATEWAY_PORTS, CauseCode.PORT_REUSE, CauseCode.CONNTRACK),
         _iter_tables,
+        is_measured=False,
     ),
     "resources": Bound(
         (
@@ -342,6 +351,7 @@ BOUNDS = {
             *(CauseCode.IMBALANCE, CauseCode.OVERLOAD, CauseCode.RETRY_STORM),
         ),
         _iter_busiest_resource,
+        is_measured=False,
     ),
 }
 #: The causes that a swarm has because it is too small for its load, whatever has made it so.

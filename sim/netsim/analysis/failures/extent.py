@@ -1,7 +1,7 @@
 """Chooses how much of each case its first run has, and estimates the work of a run.
 
 A case has the full rate of the workloads that reach it, and all of its steps, as far as that takes
-at most twice the work of its light run.
+at most twice the work of its light run. A long drain or update always begins as a sample.
 """
 
 from __future__ import annotations
@@ -12,8 +12,7 @@ from weakref import WeakKeyDictionary
 from netsim.analysis.experiment.case import WHOLE, Extent
 from netsim.analysis.experiment.observation import choose_window_s
 from netsim.analysis.experiment.run_length import estimate_longest_pool_cycle_s
-from netsim.analysis.experiment.step_sample import choose_step_sample
-from netsim.analysis.failures.screening import NEARLY_FULL, Screener
+from netsim.analysis.failures.screening import Screener
 from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.failures.validity import NEAR_SATURATION
 from netsim.core.stats.intervals import compute_poisson_interval
@@ -24,6 +23,8 @@ from netsim.simulation.runner.work import RunSize, measure_run
 
 #: The shares of the load at which rows may run. A larger one would save too little.
 LOAD_SHARES = (0.25, 0.1, 0.05, 0.02, 0.01)
+#: With this share, the sample of an update that fails 500 requests counts five of them.
+MIN_UPDATE_SHARE = 0.05
 #: A light run keeps this many requests a second, so that it sees an outage of a few percent.
 MIN_LIGHT_RPS = 50
 #: The rows get no smaller share unless that leaves at most this part of their work.
@@ -52,17 +53,20 @@ def choose_load_share(cases: Sequence[CaseSeries], max_work_s: float) -> float:
 
 def choose_extent(series: CaseSeries, load_share: float) -> Extent:
     """Return how much of a case its first run has, given the share of the matrix."""
-    if load_share == 1:
-        return WHOLE
-    if series.case.subject in series.screener.unreached:  # It shows nothing at any load.
-        return Extent(LOAD_SHARES[-1])
-    step_share = _measure_step_share(series)
+    step_share = series.step_share
     # A sample gets more of the load, so that it sees as many failures.
-    shares = (each for each in LOAD_SHARES if each * step_share <= load_share)
+    shares = (each for each in LOAD_SHARES if each * step_share <= load_share < 1)
     light = Extent(max(shares, default=load_share), is_sampled=step_share < 1)
     max_work_s = MAX_FULL_RATE_COST * estimate_work_s(series, light)
     extents = (WHOLE, light._replace(load_share=1.0), light)
     return next(each for each in extents if estimate_work_s(series, each) <= max_work_s)
+
+
+def choose_shared_extent(series: CaseSeries, load_share: float) -> Extent:
+    """Return the same for a run that it shares with others of its kind, which have one share."""
+    if series.row_kind == "update":
+        load_share = max(load_share, MIN_UPDATE_SHARE)
+    return Extent(load_share, is_sampled=series.step_share < 1)
 
 
 def choose_sharper_extent(series: CaseSeries) -> Extent | None:
@@ -75,15 +79,6 @@ def choose_sharper_extent(series: CaseSeries) -> Extent | None:
     higher = [each for each in LOAD_SHARES if each > run.load_share]
     enough = (each for each in higher if count * each / run.load_share >= PRECISE_COUNT)
     return Extent(min(enough, default=higher[0]), bool(run.sample)) if higher else None
-
-
-def _measure_step_share(series: CaseSeries) -> float:
-    """Return the share of the steps in a sample. The backlog of a tight update adds up."""
-    is_tight = series.prediction.screening.utilization >= NEARLY_FULL
-    if is_tight and not series.case.drained:
-        return 1.0
-    sample = choose_step_sample(series.screener.model, series.case)
-    return sample.share if sample else 1.0
 
 
 def list_unrelated_workloads(series: CaseSeries) -> tuple[str, ...]:
@@ -105,25 +100,34 @@ def list_unrelated_workloads(series: CaseSeries) -> tuple[str, ...]:
 
 def estimate_work_s(series: CaseSeries, extent: Extent = WHOLE) -> float:
     """Return the expected work of one run of a case."""
+    if extent not in series.estimates_s:
+        series.estimates_s[extent] = _estimate_size(series, extent).work_s
+    return series.estimates_s[extent]
+
+
+def count_tasks_for_work(series: CaseSeries, work_s: float) -> float:
+    """Return how many tasks of a case's swarm can be replaced with some work."""
+    size, _ = _measure_no_fault_run(series)
+    return work_s / (size._replace(started_tasks=size.started_tasks + 1).work_s - size.work_s)
+
+
+def _estimate_size(series: CaseSeries, extent: Extent) -> RunSize:
     size, watched_s = _measure_no_fault_run(series)
     load_share = extent.load_share
-    step_share = _measure_step_share(series) if extent.is_sampled else 1.0
-    is_hastened = load_share < 1 and series.case.subject in series.screener.unreached
-    length_s = series.screener.settling_s + watched_s
-    length_s += 0 if is_hastened else step_share * series.prediction.duration_s
+    step_share = series.step_share if extent.is_sampled else 1.0
+    length_s = series.screener.settling_s + watched_s + step_share * series.prediction.duration_s
     if series.figure_runs and series.row.is_ongoing:  # It waits for every timer at any load.
         length_s = max(length_s, series.figure_runs[-1].record.simulated_ps / PS_PER_S)
     requests = series.screener.traffic.requests_by_workload
     left_out = sum(requests.get(name, 0.0) for name in series.case.left_out)
     share = load_share * (1 - left_out / (sum(requests.values()) or 1))
-    size = size._replace(
+    return size._replace(
         events=share * size.events_per_s * length_s,
         past_connections=round(share * size.past_connections),
         length_s=length_s,
         has_control_plane=True,
-        started_tasks=round(step_share * _count_started_tasks(series)),
+        started_tasks=round(step_share * series.started_tasks),
     )
-    return size.work_s
 
 
 def _measure_no_fault_run(series: CaseSeries) -> tuple[RunSize, float]:
@@ -136,14 +140,3 @@ def _measure_no_fault_run(series: CaseSeries) -> tuple[RunSize, float]:
         watched_s = window_s + estimate_longest_pool_cycle_s(scenario, pilot)
         _NO_FAULT_RUNS[screener] = measure_run(screener.model, pilot), watched_s
     return _NO_FAULT_RUNS[screener]
-
-
-def _count_started_tasks(series: CaseSeries) -> int:
-    model = series.screener.model
-    case = series.case
-    if case.description.kind == "update":
-        return len(model.services[case.subject])
-    if case.is_cold_start:
-        return len(model.tasks)
-    nodes = {*case.nodes, *case.drained}
-    return sum(task.node.name in nodes for task in model.tasks.values())

@@ -7,7 +7,7 @@ certainly fail, and which resource is busiest.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import NamedTuple
@@ -23,6 +23,7 @@ from netsim.analysis.experiment.recovery_watch import PERMANENT_OUTAGE_OBSERVATI
 from netsim.analysis.experiment.run_length import estimate_settling_ps
 from netsim.analysis.failures.cases import explain_lost_quorum
 from netsim.analysis.failures.peak_demand import CrashLoss, PeakFinder
+from netsim.analysis.failures.reach import Reach
 from netsim.analysis.failures.traffic import Traffic
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import Message, message
@@ -118,6 +119,7 @@ class Screener:
         self.model = model
         self._scenario = model.scenario
         self.traffic = Traffic(model, demand.rps_by_workload)
+        self.rps_by_workload = demand.rps_by_workload
         self.load_rps = sum(demand.rps_by_workload.values())
         self._scheduler = Rescheduler(model)
         self._managers = set(list_managers(model))
@@ -126,6 +128,15 @@ class Screener:
         self.unreached = set(list_unreached_services(model.scenario))
         self.settling_s = estimate_settling_ps(model.scenario) / PS_PER_S
         self.peaks = PeakFinder(model, demand)
+
+    @cached_property
+    def reach(self) -> Reach:
+        """What each event can affect."""
+        return Reach(self.model, self.traffic, self.unreached)
+
+    def count_tasks_on(self, nodes: Iterable[str]) -> int:
+        """Return the tasks of the services on some nodes."""
+        return sum(self._scheduler.services_by_node[node].total() for node in nodes)
 
     def predict_all(self, cases: Sequence[Case], max_tasks: int) -> dict[Case, Prediction]:
         """Predict all cases, as many as possible from the whole swarm that survives them.

@@ -2,7 +2,7 @@
 
 Only such runs can pass a threshold on the matrix or on the availability.
 
-A threshold has its rows simulated first and in full, within ten times the usual budget, and
+A threshold has its rows simulated first and in full, as a part of the verdict, and
 repeated if a figure is within a factor of 2 of its limit.
 """
 
@@ -26,11 +26,6 @@ def has_matrix_thresholds(scenario: Scenario) -> bool:
     return any(threshold.reads_matrix_rows for threshold in parse_thresholds(scenario))
 
 
-def estimate_thresholds_work_s(matrix: FailureMatrix) -> float:
-    """Return the work of the plain runs that the thresholds still need in order to pass."""
-    return sum(series.work_s for series in _list_covered(matrix) if not series.runs)
-
-
 def count_needed_runs(matrix: FailureMatrix) -> dict[CaseSeries, int]:
     """Return the plain runs that the thresholds need of each case, given the evidence so far."""
     covered = _list_covered(matrix)
@@ -49,23 +44,26 @@ def count_needed_runs(matrix: FailureMatrix) -> dict[CaseSeries, int]:
     return needed
 
 
-def count_wanted_runs(matrix: FailureMatrix, cases: Sequence[CaseSeries]) -> dict[CaseSeries, int]:
+def count_wanted_runs(
+    matrix: FailureMatrix, cases: Sequence[CaseSeries], *, at_any_cost: bool = False
+) -> dict[CaseSeries, int]:
     """Return the runs that rule out a rare loss of each case, and average it if that is cheap.
 
     All rows are averaged or none, so that those of a table stay comparable.
     """
-    effort = matrix.runner.effort
     simulated = [x for x in cases if x.runs and x.row.is_tested]
-    averaged = [x for x in simulated if effort.is_thorough or _needs_precision(x)]
-    round_s = 0.0 if effort.is_thorough else sum(series.work_s for series in averaged)
+    averaged = [x for x in simulated if at_any_cost or _needs_precision(x)]
+    round_s = 0.0 if at_any_cost else sum(series.work_s for series in averaged)
     totals = (1, RUNS_TO_AVERAGE, matrix.original_runs)
-    total = max(each for each in totals if (each - 1) * round_s <= effort.cheap_step_s)
+    total = max(x for x in totals if (x - 1) * round_s <= matrix.runner.allowances.cheap_step_s)
     wanted = dict.fromkeys(averaged, total)
     for series in simulated:
         # An update that has failed requests has shown its harm. A crash can do far more in one run.
         may_be_lucky = series.case.nodes or not series.row.failed.value
         if may_be_lucky and not (series.row.is_ongoing or series.row.is_unaffected):
             wanted[series] = max(wanted.get(series, 1), series.required_runs)
+        if series.row.has_close_threshold and series in wanted:
+            wanted[series] = max(wanted[series], RUNS_TO_AVERAGE)
     return wanted
 
 
@@ -81,7 +79,7 @@ def _count_rare_harm_runs(matrix: FailureMatrix, series: CaseSeries) -> int:
     """Return the runs that look for a hang, or those of `netsim fix` for a lossless update."""
     if not series.row.is_tested:
         return 1
-    affordable_runs = matrix.runner.effort.lossless_events / series.runs[0].record.events
+    affordable_runs = matrix.runner.allowances.lossless_events / series.runs[0].record.events
     model = series.screener.model
     if matrix.must_be_lossless(series.row):
         return count_lossless_runs(model, series.case, EVENT.runs, affordable_runs)

@@ -5,29 +5,34 @@ A row is in doubt if:
 - the full load brings one of the `bounds` near saturation, or a busy task loses its peers;
 - failures that are not `proportional` to the load would matter if they were;
 - it does not recover, and no calculation makes that certain;
-- 1,000 sessions a second reconnect; or
-- the state that it leaves may miss a threshold, which its run has not judged.
+- 1,000 sessions a second reconnect;
+- the state that it leaves may miss a threshold, which its run has not judged; or
+- later steps may do more harm than those of its sample.
+
+Each doubt has a calculated worst case, by which its row ranks until a run settles it.
 """
 
 from __future__ import annotations
 
 import math
-from collections.abc import Hashable, Iterator, Sequence
-from typing import NamedTuple
+from collections.abc import Iterator
 from weakref import WeakKeyDictionary
 
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.observation import CaseRun
-from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.failures.bounds import BOUNDS, Fill, Usage
 from netsim.analysis.failures.screening import NEARLY_FULL
-from netsim.analysis.failures.series import CaseSeries
+from netsim.analysis.failures.series import CaseSeries, Doubt
 from netsim.core.grouping import sum_by_key
+from netsim.core.messages import message
 from netsim.network.demand.ledger import REPLICA_RESOURCE_KINDS
 from netsim.network.model.names import find_owner
-from netsim.results.impact.outcome import is_missed
 from netsim.results.impact.sessions import MIN_RECONNECT_STORM_PER_S
-from netsim.results.schema.failure_matrix import are_losses_similar
+from netsim.results.schema.failure_matrix import (
+    LOSS_HORIZON_S,
+    STANDARD_FAULT_S,
+    are_losses_similar,
+)
 
 #: From this utilization on, queues can decide how an event ends. A swarm with retries has collapsed
 #: at a calculated 68%.
@@ -39,38 +44,55 @@ PEAK_Z_SCORE = 1
 _BUSIEST_TASKS = WeakKeyDictionary[Evidence, dict[str, float]]()
 
 
-class Doubt(NamedTuple):
-    """A reason to repeat a row at the full load.
-
-    Attributes:
-        subject: Equal for the rows of one kind that are in doubt for the same resource or cause.
-        level: How far the event goes, such as the utilization of that resource.
-        is_overload: Whether the full load may overload the swarm.
-        needs_all_steps: Whether no sample of the steps can settle it.
-    """
-
-    subject: Hashable
-    level: float
-    is_overload: bool = True
-    needs_all_steps: bool = False
-
-
 def list_doubts(series: CaseSeries) -> list[Doubt]:
-    """Return why the first run of a case may not stand for the full load."""
-    run = series.figure_runs[0]
-    doubts: list[Doubt] = []
+    """Return why the latest run of a case may not stand for all of it at the full load."""
+    if not series.figure_runs:
+        return []
+    run = series.figure_runs[-1]
+    doubts = list(_iter_later_steps(series, run))
     if run.load_share < 1 or run.case.left_out:
-        usage = Usage(run, series.peak.pilot, series.screener, series.prediction)
-        fills = (fill for bound in BOUNDS.values() for fill in bound.iter_fills(usage))
-        doubts += (Doubt(x.subject, x.during) for x in fills if _comes_near_saturation(x))
+        doubts += _iter_fills(series, run)
         doubts += _iter_reconnections(series, run)
     if run.load_share < 1:
         doubts += _iter_busy_tasks(series)
         doubts += _iter_unscaled_failures(series, run)
         doubts += _iter_remaining_failures(series, run)
         doubts += _iter_close_thresholds(series)
-    kind = series.case.description.kind
-    return [each._replace(subject=(kind, each.subject)) for each in doubts]
+    return [each._replace(subject=(series.row_kind, each.subject)) for each in doubts]
+
+
+def _iter_fills(series: CaseSeries, run: CaseRun) -> Iterator[Doubt]:
+    usage = Usage(run, series.peak.pilot, series.screener, series.prediction)
+    for bound in BOUNDS.values():
+        for fill in filter(_comes_near_saturation, bound.iter_fills(usage)):
+            doubt = _describe_overload(series, fill.subject, fill.during)
+            yield doubt._replace(is_measured=bound.is_measured)
+
+
+def _describe_overload(series: CaseSeries, subject: str, level: float) -> Doubt:
+    """Return the doubt that something fills up. At worst, it serves only what it safely can."""
+    screener = series.screener
+    owner = subject.partition("/")[0]
+    users = screener.traffic.workloads.get(owner) or series.footprint.workloads
+    rps = sum(screener.rps_by_workload.get(name, 0.0) for name in sorted(users))
+    prediction = series.prediction
+    may_last = series.case.loses_hardware and prediction.screening.utilization >= NEARLY_FULL
+    time_s = min(LOSS_HORIZON_S, prediction.duration_s)
+    if series.row_kind == "external":
+        time_s = min(time_s, STANDARD_FAULT_S)
+    if may_last or prediction.overload:
+        time_s = LOSS_HORIZON_S
+    refused = max(0.0, 1 - NEAR_SATURATION / level) * (rps or screener.load_rps) * time_s
+    return Doubt(subject, level, message("doubt.fill", subject=subject), refused)
+
+
+def _iter_later_steps(series: CaseSeries, run: CaseRun) -> Iterator[Doubt]:
+    """Yield a sample that may not stand for the whole. The backlog of a tight update adds up."""
+    sample = run.sample
+    if sample and (run.needs_all_steps or series.is_tight_update):
+        reason = message("doubt.steps", steps=sample.steps, all_steps=sample.all_steps)
+        more = run.impact.failed * (1 / sample.share - 1) if sample.tasks else 0.0
+        yield Doubt(series.case, 1.0, reason, more, needs_all_steps=True)
 
 
 def _comes_near_saturation(fill: Fill) -> bool:
@@ -84,7 +106,7 @@ def _iter_busy_tasks(series: CaseSeries) -> Iterator[Doubt]:
     for name, utilization in _find_busiest_tasks(series.no_fault).items():
         share = series.prediction.shares.get(name, 0.0)
         if (share or utilization >= NEARLY_FULL) and name not in series.prediction.gone:
-            yield Doubt(f"{name}/tasks", utilization * (1 + share))
+            yield _describe_overload(series, f"{name}/tasks", utilization * (1 + share))
 
 
 def _find_busiest_tasks(evidence: Evidence) -> dict[str, float]:
@@ -108,7 +130,8 @@ def _iter_reconnections(series: CaseSeries, run: CaseRun) -> Iterator[Doubt]:
         return
     if sessions.peak_reconnects_per_s >= MIN_RECONNECT_STORM_PER_S:
         # Storms within a factor of two count as equal, so that the cheapest row is repeated.
-        yield Doubt("reconnections", round(math.log2(sessions.peak_reconnects_per_s)))
+        level = round(math.log2(sessions.peak_reconnects_per_s))
+        yield Doubt("reconnections", level, message("doubt.reconnections"))
 
 
 def _iter_unscaled_failures(series: CaseSeries, run: CaseRun) -> Iterator[Doubt]:
@@ -121,7 +144,8 @@ def _iter_unscaled_failures(series: CaseSeries, run: CaseRun) -> Iterator[Doubt]
     counts = sum_by_key((loss.failure.cause.code, loss.total) for loss in unknown)
     most = run.impact.failed + sum(counts.values()) * (1 / run.load_share - 1)
     if not are_losses_similar(run.impact.failed, most):
-        yield Doubt(max(counts, key=counts.__getitem__), most, is_overload=False)
+        code = max(counts, key=counts.__getitem__)
+        yield Doubt(code, most, message("doubt.unscaled"), most - run.impact.failed)
 
 
 def _iter_remaining_failures(series: CaseSeries, run: CaseRun) -> Iterator[Doubt]:
@@ -133,7 +157,7 @@ def _iter_remaining_failures(series: CaseSeries, run: CaseRun) -> Iterator[Doubt
     loses_only_calls = not run.impact.failed_requests and series.row.failed_async_calls
     may_go_on = run.impact.problem or run.fails_at_end or loses_only_calls
     if may_go_on and not series.prediction.is_ongoing:
-        yield Doubt(series.case, series.row.projected_failures, is_overload=False)
+        yield Doubt(series.case, 1.0, message("doubt.remaining"), needs_own_run=True)
 
 
 def _iter_close_thresholds(series: CaseSeries) -> Iterator[Doubt]:
@@ -145,35 +169,5 @@ def _iter_close_thresholds(series: CaseSeries) -> Iterator[Doubt]:
     lost_spare = (screening.utilization - before) / (1 - before) if before < 1 else 0.0
     for check in series.no_fault.checks:
         if not check.implicit and check.margin is not None and 0 <= check.margin < lost_spare:
-            yield Doubt(check.text, lost_spare, is_overload=False)
-
-
-def find_hot_spots(runner: Runner, cases: Sequence[CaseSeries]) -> dict[CaseSeries, Doubt]:
-    """Return the updates that may leave pools on too few tasks to meet the thresholds.
-
-    One steady start with all of their services `just_updated` usually rules that out.
-    """
-    updates = [series for series in cases if _has_pools_behind_vip(series)]
-    if not updates or not _misses_after_updates(runner, updates):
-        return {}
-    misses = runner.map(lambda series: _misses_after_updates(runner, [series]), updates)
-    suspects = (series for series, miss in zip(updates, misses, strict=True) if miss)
-    return {series: Doubt(series.case, 1.0, needs_all_steps=True) for series in suspects}
-
-
-def _has_pools_behind_vip(series: CaseSeries) -> bool:
-    model = series.screener.model
-    name = series.case.subject
-    if series.case.description.kind != "update" or len(model.services[name]) < 2:
-        return False
-    pooled = (x for x in model.graph.list_calls_to(name) if x.spec.connection.max_kept_connections)
-    has_vip = model.scenario.services[name].endpoint_mode == "vip"
-    return has_vip and any(not x.target.is_tasks for call in pooled for x in call.members)
-
-
-def _misses_after_updates(runner: Runner, updates: Sequence[CaseSeries]) -> bool:
-    first = updates[0]
-    names = tuple(series.case.subject for series in updates)
-    after = runner.decide(first.peak.with_values({("just_updated",): names}))
-    unmet = {check.text for check in first.no_fault.checks if is_missed(check)}
-    return any(is_missed(check) and check.text not in unmet for check in after.checks)
+            reason = message("doubt.threshold", threshold=check.text)
+            yield Doubt(check.text, lost_spare, reason, needs_own_run=True)

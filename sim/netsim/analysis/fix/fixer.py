@@ -131,7 +131,7 @@ class Fixer:
             work_s = self.runner.estimate_run_work_s(self._load(()))
         except ScenarioError:  # The first changes make it deployable.
             return PATCH
-        is_cheap = work_s <= self.runner.effort.cheap_runs_s
+        is_cheap = work_s <= self.runner.allowances.cheap_runs_s
         return PATCH if is_cheap else PROBE._replace(may_shorten=True)
 
     def _load(self, changes: Changes) -> Experiment:
@@ -343,7 +343,7 @@ class Fixer:
     def _is_expensive(self, aim: Aim) -> bool:
         found = self._search.recall(aim.goal, self.changes) if aim.goal else None
         events = found.evidence.records[0].events if isinstance(found, EventImpact) else 0
-        return events > self.runner.effort.lossless_events
+        return events > self.runner.allowances.lossless_events
 
     def _list_reachable_aims(self) -> list[Aim]:
         aims = (*self.aims, *self.alternatives)

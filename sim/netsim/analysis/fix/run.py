@@ -10,7 +10,7 @@ from contextlib import suppress
 from netsim.analysis.answer.plan import simulate_matrix
 from netsim.analysis.capacity.assumption_ranges import describe_guesses
 from netsim.analysis.capacity.bottlenecks.base import TARGET_UTILIZATION
-from netsim.analysis.experiment.effort import SEARCH_EFFORT
+from netsim.analysis.experiment.allowances import load_allowances
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.judging import judge_matrix
 from netsim.analysis.experiment.models import own_invalid_variants
@@ -89,7 +89,9 @@ def fix(
     is_interrupted = True
     with (
         own_invalid_variants(scenario),
-        open_runner(execution, SEARCH_EFFORT, first_seed, "fast") as runner,
+        open_runner(
+            execution, first_seed, "fast", allowances=load_allowances().for_search()
+        ) as runner,
         suppress(Interrupted),
         stop_promptly(runner.stop),
     ):

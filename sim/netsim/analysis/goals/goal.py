@@ -82,14 +82,16 @@ class Goal:
 
     def is_cheap(self, found: Attainment) -> bool:
         """Return whether a check took only a few seconds."""
-        return all(self.runner.is_cheap_to_repeat(each) for each in found.evidence if each.runs)
+        return all(
+            self.runner.count_repeats(each) == each.runs for each in found.evidence if each.runs
+        )
 
     def is_costly(self, swarm: Experiment) -> bool:
         """Return whether the plain runs of a swarm take long."""
         if check_deployment(swarm):
             return False
         work_s = swarm.system.runs * self.runner.estimate_run_work_s(swarm)
-        return work_s > self.runner.effort.experiment_s
+        return work_s > self.runner.allowances.experiment_s
 
     def check_event(self, swarm: Experiment, failed: Experiment) -> Sequence[Evidence]:
         """Repeat the loss of hardware that an experiment has failed, in a changed swarm."""

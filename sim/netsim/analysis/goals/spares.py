@@ -23,7 +23,7 @@ from netsim.analysis.failures.cases import (
     list_zone_failures,
 )
 from netsim.analysis.failures.matrix import FailureMatrix
-from netsim.analysis.failures.schedule import decide_thresholds
+from netsim.analysis.failures.requested import decide_thresholds
 from netsim.analysis.failures.screening import Screener
 from netsim.analysis.failures.thresholds import has_matrix_thresholds
 from netsim.core.cause import Cause
@@ -143,7 +143,6 @@ def verify_matrix(runner: Runner, base: Experiment, original: Evidence) -> Evide
     """Return the evidence on the thresholds of the failure matrix. `original` has plain runs."""
     matrix = FailureMatrix(runner, base, original)
     decide_thresholds(matrix)
-    runner.ledger.grant(matrix.work_s)  # The search that has asked keeps its own budget.
     return judge_matrix(base, matrix.add_to(Summary()))
 
 
@@ -196,7 +195,7 @@ def iter_crashes(
         is_costly = False
         if rule.may_shrink:
             first = runner.decide(peak.during(case))
-            affordable = int(runner.effort.experiment_s / (runner.measure_work_s(first) or 1))
+            affordable = int(runner.allowances.experiment_s / (runner.measure_work_s(first) or 1))
             runs, is_costly = min(runs, affordable), not affordable
         during = runner.decide(peak.during(case), EVENT.at_most(max(1, runs)))
         damage = find_damage(during)
@@ -262,7 +261,7 @@ def _screen_cases(
 def _get_clear_tail(runner: Runner, during: Evidence, min_margin: float) -> Evidence | None:
     """Return the end of an event's costly runs, if it passes so clearly that no more are needed."""
     tail = during.tail
-    if tail is None or during.survivors or runner.is_cheap_to_repeat(during, runs=1):
+    if tail is None or during.survivors or runner.count_repeats(during):
         return None
     margins = (each.margin or 0 for each in tail.checks if not each.implicit)
     status = tail.status if min_margin else tail.point_status

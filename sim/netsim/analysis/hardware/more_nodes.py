@@ -20,7 +20,7 @@ VERDICTS_PER_SEARCH = 4
 def size_more_nodes(runner: Runner, spares: NPlus, swarm: Experiment) -> ScenarioChange | None:
     """Return the nodes that a swarm lacks at its load, with their replicas, if they are enough.
 
-    If the budget has no room for a search, the size is the calculated one, and the caller's runs
+    If a search would take long, the size is the calculated one, and the caller's runs
     are its first test. The caller seeks the other settings.
     """
     offers = offer_more_nodes(swarm.system)
@@ -30,7 +30,7 @@ def size_more_nodes(runner: Runner, spares: NPlus, swarm: Experiment) -> Scenari
     if isinstance(calculated.swarm, Experiment) and not check_deployment(calculated.swarm):
         _, rule = runner.prepare(calculated.swarm, Confidence.DECIDE)
         work_s = VERDICTS_PER_SEARCH * rule.min_runs * runner.estimate_run_work_s(calculated.swarm)
-        if runner.can_afford(work_s):
+        if work_s <= VERDICTS_PER_SEARCH * runner.allowances.experiment_s:
             candidates = [search.best] if search.run() else []
     bought = (x for x in candidates if x and x.size.list_purchases(swarm.system))
     return next((join_changes(each.list_changes(swarm.system)) for each in bought), None)

@@ -26,7 +26,6 @@ from typing import Any, Literal
 import yaml
 from scipy.optimize import brentq
 
-from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.run_length import RunPeriod, estimate_settling_ps
@@ -435,6 +434,6 @@ def _write_profile(costs: HostCosts) -> Iterator[str]:
 
 
 def _simulate(experiment: Experiment, model: Model, runs: int) -> Evidence:
-    with open_runner(Execution(jobs=1), Effort(), 1, "fast") as runner:
+    with open_runner(Execution(jobs=1), 1, "fast") as runner:
         runner.models.add(model)  # Its profile file may be gone by now.
         return runner.decide(experiment, StoppingRule.exactly(runs))

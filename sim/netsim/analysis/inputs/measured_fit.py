@@ -6,7 +6,6 @@ import math
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from netsim.analysis.experiment.effort import Effort
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.run_length import estimate_sampling_ps, estimate_settling_ps
 from netsim.analysis.experiment.runner import Execution, Runner, open_runner
@@ -83,7 +82,7 @@ def fit_to_measurements(scenario: Scenario, *, is_import: bool = False) -> Measu
     Returns:
         The fit. It is empty if the scenario cannot be simulated, which a run then reports.
     """
-    with open_runner(Execution(jobs=1), Effort(), scenario.seed, "fast") as runner:
+    with open_runner(Execution(jobs=1), scenario.seed, "fast") as runner:
         try:
             fitter = _Fitter(runner, scenario)
         except ScenarioError:

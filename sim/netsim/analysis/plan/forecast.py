@@ -308,7 +308,7 @@ class Forecaster:
         if thresholds != grown.scenario.thresholds:
             overrides = overrides | {"thresholds": json.dumps(thresholds)}
         command = describe_command(
-            grown.loaded, seed=runner.seed, runs=None, engine="auto", effort=runner.effort.level
+            grown.loaded, seed=runner.seed, runs=None, engine="auto", effort="quick"
         )
         return command.model_copy(update={"set": command.set | overrides}).format_for_shell()
 
@@ -351,7 +351,7 @@ class Forecaster:
             (crash, peak)
             for peak in peaks
             for crash in iter_calculated_crashes(
-                peak, runner.models.get(peak.loaded), runner.effort.ranked_tasks
+                peak, runner.models.get(peak.loaded), runner.allowances.ranked_tasks
             )
         ]
         fatal_nodes = {

@@ -224,7 +224,8 @@ class CapacityPlanner:
         search = prepare_search(self.runner, verdict[0].experiment, verdict[0])
         if search is None:
             return None
-        return replace(search, on_load=on_load).run(verdict)
+        found = replace(search, on_load=on_load).run(verdict)
+        return accept(self.runner, verdict[0].experiment, found, verdict)
 
     def search_loads(
         self, base: Experiment, rule: StoppingRule, tolerance: float, on_load: _OnLoad | None = None

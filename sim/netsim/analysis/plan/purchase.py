@@ -26,7 +26,7 @@ from netsim.analysis.experiment.rates import compute_load_rps
 from netsim.analysis.experiment.replay import describe_command
 from netsim.analysis.experiment.stopping import LOAD, PROBE
 from netsim.analysis.failures.matrix import FailureMatrix
-from netsim.analysis.failures.schedule import simulate_in_full
+from netsim.analysis.failures.requested import simulate_in_full
 from netsim.analysis.failures.selection import parse_event_pattern
 from netsim.analysis.failures.thresholds import has_matrix_thresholds
 from netsim.analysis.goals.spares import NPlus, explain_outcome
@@ -312,7 +312,10 @@ class Purchaser:
         peaks = [peak.with_changes(changes) for peak in today.peaks]
         rule = PROBE if is_rough else LOAD
         search = LoadSearch(
-            self.planner.runner, peaks, rule, stop=lambda: is_rough and today.is_costly
+            self.planner.runner,
+            peaks,
+            rule,
+            wide_after_s=0 if is_rough and today.is_costly else None,
         )
         return search.run(first_load=first_load)
 

@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from datetime import date
 
 from netsim.analysis.capacity.search import TOLERANCE
-from netsim.analysis.experiment.effort import EFFORTS, SEARCH_EFFORT
+from netsim.analysis.experiment.allowances import load_allowances
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.judging import check_input
 from netsim.analysis.experiment.models import own_invalid_variants
@@ -117,15 +117,14 @@ def plan(
     if engine == "fast":
         precompile_engine(progress.on_compile, scenario)
 
-    tasks = sum(each.initial_task_count for each in scenario.services.values())
-    effort = EFFORTS["quick"].for_tasks(tasks) if is_purchase else SEARCH_EFFORT
+    allowances = load_allowances() if is_purchase else load_allowances().for_search()
     seed = scenario.seed if search.seed is None else search.seed
     started_at_s = time.perf_counter()
     answer = _Answer(PlanSummary(unit="/s" if question.max_load else "nodes"))
     is_interrupted = True
     with (
         own_invalid_variants(original),
-        open_runner(execution, effort, seed, engine) as runner,
+        open_runner(execution, seed, engine, allowances=allowances) as runner,
         suppress(Interrupted),
         stop_promptly(_limit_time(runner, search.max_time_s)),
     ):

@@ -7,7 +7,7 @@ the main cause and costs no more comes first.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import replace
+from functools import partial
 from itertools import chain
 from typing import Any, Generic, NamedTuple
 
@@ -83,14 +83,19 @@ def iter_recommendations(
         is_worse = any(kind.is_workaround or kind.manual == "clients" for kind in new.kinds)
         return message("veto.similar") if is_known or adds_hardware or is_worse else None
 
+    def describe(changes: Changes) -> Recommendation | None:
+        result = _assess_if_helpful(search, ordered_goals[-1], changes)
+        return recommend(Candidate(join_changes(changes), result)) if result else None
+
     search = ChangeSearch(
         base.with_changes,
-        attempt.stop,
         veto,
         attempt.on_try,
         runner,
         attempt.on_veto,
         size_nodes=attempt.size_at(load),
+        on_vain=attempt.on_vain,
+        on_step=lambda changes: attempt.on_step(partial(describe, changes)),
     )
     for goal, known in goals.items():
         if known:
@@ -112,8 +117,6 @@ def iter_recommendations(
         ):
             found.append(candidate.change)
             yield recommendation
-            if candidate is plain and attempt.stop():  # Describing a further change takes runs too.
-                return
 
 
 def _shrink(
@@ -153,8 +156,6 @@ def _find_plain_candidate(
         if _is_other_purchase(change, found, proposals):
             continue
         changes = change.split()
-        if search.stop() and search.recall(goal, changes) is None:
-            continue
         after = _assess_if_helpful(search, goal, changes)
         if after is None or (after.main_cause and cause.is_same_limit(after.main_cause[1])):
             continue
@@ -241,6 +242,5 @@ def _pursue(
         earlier = changes
         changes = search.improve(goal, earlier, 1 + MAX_FURTHER_STEPS, guards)
         if len(changes) > 1 and changes != earlier:
-            search_without_budget = replace(search, stop=lambda: False)
-            changes = search_without_budget.prune([goal], changes) or changes
+            changes = search.prune([goal], changes) or changes
     return changes

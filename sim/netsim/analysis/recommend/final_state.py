@@ -21,7 +21,7 @@ def judge_final_state(runner: Runner, original: Evidence) -> Evidence:
     """Return the evidence at the first peak of the load, once the events of `original` are over."""
     assert original.metrics is not None
     peak = select_held_peaks(runner.list_peaks(original.experiment, original))[0]
-    rule = CHANGE if runner.is_cheap_to_repeat(original, runs=1) else CHANGE.at_most(1)
+    rule = CHANGE if runner.count_repeats(original) else CHANGE.at_most(1)
     return runner.decide(peak.after_own_events(find_settling_time_ps(original.metrics)), rule)
 
 

@@ -261,11 +261,9 @@ class EventImpact(Assessment):
     @property
     def _is_costly_and_endless(self) -> bool:
         """Whether a service is lost for good, so that no long run should go to its other causes."""
-        effort = self.runner.effort
         is_endless = self.series is not None and self.series.prediction.is_ongoing
-        if not is_endless or effort.is_thorough:
-            return False
-        return self.runner.measure_work_s(self.evidence, 1) > effort.cheap_step_s
+        max_work_s = self.runner.allowances.cheap_step_s
+        return is_endless and self.runner.measure_work_s(self.evidence, 1) > max_work_s
 
     @cached_property
     def _warning_proposals(self) -> list[ScenarioChange]:
@@ -340,7 +338,9 @@ def iter_event_recommendations(
     goal = create_event_goal(runner, known, cause, event_index, attempt, workload, series, veto)
     goals = {goal.objective: goal.before}
     # Changes are tried side by side, unless a trial is so long that none may be wasted.
-    is_cheap = not known.case_runs or runner.measure_work_s(known, 1) <= runner.effort.cheap_step_s
+    is_cheap = (
+        not known.case_runs or runner.measure_work_s(known, 1) <= runner.allowances.cheap_step_s
+    )
     batches = runner if is_cheap else None
     return iter_recommendations(
         known.experiment, goals, attempt, goal.describe, batches, guards=guards
@@ -415,12 +415,8 @@ def recommend(
 ) -> Recommendation:
     """Describe a change, after adding runs to `after` so that the comparison rests on averages."""
     is_extended = after.experiment.period != known.experiment.period
-    if not is_extended and runner.is_cheap_to_repeat(known):
-        runs = known.runs
-    elif not runner.is_cheap_to_repeat(known, runs=1):
-        runs = after.runs
-    else:
-        runs = min(RUNS_TO_AVERAGE, known.runs)
+    runs = runner.count_repeats(known)
+    runs = min(runs, RUNS_TO_AVERAGE if is_extended else runs) or after.runs
     after = repeat(runner, after, runs)
     before = match_length(runner, known, after)
     old, new = compare_performance(before, after, workload, event_index)

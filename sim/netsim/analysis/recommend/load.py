@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -10,6 +11,7 @@ from netsim.analysis.capacity.bottlenecks.base import BottleneckCandidate
 from netsim.analysis.capacity.result import MaxLoad
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.improvement import MIN_CHANGE_FACTOR
+from netsim.analysis.experiment.needs import OutOfBudget
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import CHANGE, StoppingRule
 from netsim.analysis.recommend.candidates import Candidate, iter_recommendations
@@ -84,10 +86,9 @@ def iter_verdict_recommendations(
             recommendation = recommendation.model_copy(update={"is_first_step": True})
         # On a large swarm, the thresholds say enough.
         elif limit and not (limit.found.is_costly and recommendation.before.thresholds):
-            recommendation = (
-                _add_max_load(runner, original, recommendation, limit, candidate.change)
-                or recommendation
-            )
+            with suppress(OutOfBudget):  # The change has been tested at the current load.
+                with_gain = _add_max_load(runner, original, recommendation, limit, candidate.change)
+                recommendation = with_gain or recommendation
         passes = candidate.result.is_met and not Misses(verdict).is_met
         return (
             recommendation
@@ -149,7 +150,8 @@ def _list_verdict_goals(
 ) -> Goals:
     """Return the goals of a search. The first is the cheapest test, and the last the verdict."""
     original = verdict[0]
-    rule = CHANGE if runner.is_cheap_to_repeat(original, runs=1) else CHANGE.at_most(1)
+    repeats = runner.count_repeats(original)
+    rule = CHANGE if repeats else CHANGE.at_most(1)
     goals: Goals = {}
     experiments = [evidence.experiment for evidence in verdict]
     if limit:  # Its peaks stand for those of the verdict.
@@ -157,7 +159,7 @@ def _list_verdict_goals(
         experiments = [original.experiment]
     few_runs = CHANGE.at_most(min(original.runs, 1 + rule.runs))
     goals[create_goal(runner, experiments, few_runs)] = None
-    if runner.is_cheap_to_repeat(original):  # The failure may be too rare for the first run.
+    if repeats == original.runs:  # The failure may be too rare for the first run.
         all_runs = StoppingRule.exactly(original.runs)._replace(may_extend=bool(original.longer))
         goals[create_goal(runner, experiments, all_runs)] = None
     return goals
@@ -210,7 +212,7 @@ def _name_next_problem(left: Misses) -> Message:
 def _repeat_with(runner: Runner, original: Evidence, change: ScenarioChange) -> Evidence | None:
     """Return a run of the scenario with a change, if it is cheap and shows the steady state."""
     experiment = original.experiment
-    if experiment.system.has_task_changes or not runner.is_cheap_to_repeat(original):
+    if experiment.system.has_task_changes or runner.count_repeats(original) < original.runs:
         return None
     return runner.decide(experiment.with_changes([change]))
 
@@ -225,7 +227,7 @@ def _add_max_load(
     """Return a recommendation with the max load before and after, if it clearly rises."""
     before = limit.found
     is_hopeless = not before.factor.value and recommendation.after.error_rate == 1
-    if is_hopeless or runner.is_over_budget():
+    if is_hopeless:
         return None
     peaks = [peak.with_changes([change]) for peak in before.peaks]
     known = _repeat_with(runner, original, change)

@@ -52,6 +52,6 @@ def create_lossless_goal(runner: Runner, peak: Experiment, case: Case) -> Object
 def _limit_runs(runner: Runner, first: Evidence, case: Case, rule: StoppingRule) -> StoppingRule:
     """Return a rule with the runs that show an update to be lossless."""
     model = runner.models.get(first.experiment.loaded)
-    affordable_runs = runner.effort.lossless_events / first.records[0].events
+    affordable_runs = runner.allowances.lossless_events / first.records[0].events
     runs = count_lossless_runs(model, case, rule.runs, affordable_runs)
     return rule._replace(runs=runs).at_most(runs)

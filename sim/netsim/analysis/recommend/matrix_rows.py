@@ -16,9 +16,11 @@ from netsim.analysis.failures.matrix import FailureMatrix
 from netsim.analysis.failures.series import CaseSeries, Rows
 from netsim.analysis.recommend.candidates import Candidate, iter_recommendations
 from netsim.analysis.recommend.catalog import explain_lack_of_change
+from netsim.analysis.recommend.change import ScenarioChange
 from netsim.analysis.recommend.evasion import only_places
 from netsim.analysis.recommend.event_causes import choose_cause_to_fix
 from netsim.analysis.recommend.harm import (
+    EventImpact,
     build_recommendation,
     iter_event_recommendations,
 )
@@ -46,13 +48,11 @@ class RowProblem(NamedTuple):
     """A row of the matrix, and the cause that a change should remove.
 
     Attributes:
-        row_index: The position of the row in `FailureMatrix.list_rows`.
-        series: Its evidence.
+        series: The evidence of the row.
         cause: The cause.
         misses_threshold: Whether the row is beyond the limit of a threshold on the matrix.
     """
 
-    row_index: int
     series: CaseSeries
     cause: Cause
     misses_threshold: bool = False
@@ -88,20 +88,19 @@ class RowProblem(NamedTuple):
         return self.is_update, cause.code, service
 
     def describe(self) -> Problem:
-        """Return it as an entry of the result."""
+        """Return it as an entry of the result, apart from the position of its row."""
         return Problem(
             source="failure_matrix",
             harm=self.series.row.harm,
             cause=self.cause.code,
             subjects=(self.cause.where,),
             is_present=self.misses_threshold,
-            failure_matrix_index=self.row_index,
         )
 
     def is_minor(self, *, is_first_update: bool) -> bool:
         """Return whether the swarm recovers, and too few requests fail to be worth a change."""
         row = self.series.row
-        if self.misses_threshold or row.may_be_overloaded:
+        if self.misses_threshold or (row.may_be_overloaded and not row.doubts):
             return False
         if row.kind == "cold_start":  # No setting avoids the outage itself.
             return row.has_recovered
@@ -116,16 +115,16 @@ def list_row_problems(matrix: FailureMatrix) -> list[RowProblem]:
 
     Rows that miss a threshold come first, then the other outages, then harm to jobs and sessions.
     """
-    rows = matrix.list_rows()
+    rows = sorted(matrix.list_rows(), key=lambda each: each[0].known_severity, reverse=True)
     outages = []
-    for index, (row, series) in enumerate(rows):
+    for row, series in rows:
         # No change that a run can test brings data back, and a faster restart would not help.
         cause = None if row.lost_data else choose_cause_to_fix(row)
         if not is_about_requests(cause):  # Sessions and jobs get a separate search.
             cause = row.cause
         if cause and series.during and is_about_requests(cause):
             misses_threshold = any(map(is_missed, matrix.list_row_checks(series)))
-            outages.append(RowProblem(index, series, cause, misses_threshold))
+            outages.append(RowProblem(series, cause, misses_threshold))
     outages.sort(key=lambda problem: not problem.misses_threshold)
     return outages + _list_harm_to_other_work(rows)
 
@@ -139,7 +138,7 @@ def _list_harm_to_other_work(rows: Rows) -> list[RowProblem]:
             # No client setting helps while the service itself is down.
             is_service_down = row.outcome == "not_recovered" and cause != row.outcome_cause
             if not (is_about_requests(cause) or is_service_down):
-                problems.append(RowProblem(index, series, cause))
+                problems.append(RowProblem(series, cause))
     return problems
 
 
@@ -160,8 +159,21 @@ def iter_row_recommendations(
 ) -> Iterator[Recommendation]:
     """Yield changes for the thresholds that a row leaves missed, or else for its outage."""
     place = {"goal": "failure_matrix", "failover_index": None}
-    for recommendation in _iter_row_recommendations(runner, problem, attempt):
-        yield recommendation.model_copy(update={**place, "failure_matrix_index": problem.row_index})
+
+    def note_step(describe: Callable[[], Recommendation | None]) -> None:
+        attempt.on_step(lambda: (found := describe()) and found.model_copy(update=place))
+
+    for each in _iter_row_recommendations(runner, problem, attempt._replace(on_step=note_step)):
+        yield each.model_copy(update=place)
+
+
+def propose_row_changes(runner: Runner, problem: RowProblem) -> Iterator[ScenarioChange]:
+    """Yield the changes that the runs of a row suggest so far, even if they are light."""
+    series = problem.series
+    if series.during and not problem.is_external:
+        yield from EventImpact(
+            runner, series.during, 0, problem.cause, series=series
+        ).propose_changes()
 
 
 def _iter_row_recommendations(
@@ -197,8 +209,12 @@ def _raise_to_full_rate(runner: Runner, series: CaseSeries) -> CaseSeries:
     if series.has_full_rate:
         return series
     extent = Extent(is_sampled=any(run.sample for run in series.figure_runs))
-    repeated = replace(series)
-    repeated.add(runner.decide(series.peak.during(series.case, extent)))
+    repeated = replace(series, doubts=())
+    repeated.add(
+        runner.decide(
+            series.peak.during(series.case, extent, lasting_per_s=series.light_lasting_per_s)
+        )
+    )
     return repeated
 
 
@@ -265,8 +281,6 @@ def _iter_aftermath_recommendations(
     runner: Runner, series: CaseSeries, attempt: Attempt
 ) -> Iterator[Recommendation]:
     """Yield changes with which the thresholds hold in the state that an event leaves."""
-    if attempt.stop():
-        return
     # A diagnosis needs more than the tail of a run has recorded.
     rule = StoppingRule.exactly(len(series.runs)).at_most(RUNS_TO_AVERAGE)
     after = runner.decide(series.peak.after(find_worst_run(series.runs)), rule)

@@ -37,12 +37,13 @@ class ChangeRanker:
         self._goal = goal
         self._attempt = attempt
         self._base = goal.before.evidence.experiment
-        self._is_cheap = runner.measure_work_s(goal.before.evidence) <= runner.effort.cheap_step_s
+        self._is_cheap = (
+            runner.measure_work_s(goal.before.evidence) <= runner.allowances.cheap_step_s
+        )
         self._tried = list[ScenarioChange]()
         self._recommendations = list[Recommendation]()
         self._search = ChangeSearch(
             self._base.with_changes,
-            attempt.stop,
             self._find_veto,
             self._note_try,
             runner if self._is_cheap else None,

@@ -34,6 +34,7 @@ from netsim.analysis.recommend.evasion import find_exposed_services, keep_tasks_
 from netsim.analysis.recommend.load_generator import edits_load_generator
 from netsim.analysis.recommend.vetoes import find_veto, measure_memory_shortage
 from netsim.core.messages import Message, message
+from netsim.results.schema.summary import Recommendation
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
 
@@ -133,21 +134,23 @@ class Objective(Generic[AssessmentT]):
 
 
 class Attempt(NamedTuple):
-    """The bounds of one search for a recommendation.
+    """The options of one search for a recommendation, and the receivers of its progress.
 
     Attributes:
-        stop: Returns True if no further change should be tried.
         on_try: Receives each change before it is simulated.
         on_veto: Receives each change that is not, and the reason.
         may_edit_load: Whether the settings of load generators are tried too.
         size_nodes: Sizes the nodes for a load.
+        on_vain: Receives each change that has not helped.
+        on_step: After each change that has, receives the means to describe the changes so far.
     """
 
-    stop: Callable[[], bool]
     on_try: OnTry
     on_veto: OnVeto = lambda change, reason: None
     may_edit_load: bool = False
     size_nodes: SizeNodes | None = None
+    on_vain: OnTry = lambda change: None
+    on_step: Callable[[Callable[[], Recommendation | None]], None] = lambda describe: None
 
     def size_at(self, load: float | None) -> SizeNodes | None:
         """Return the sizing for a multiple of the current load, if there is one."""
@@ -202,23 +205,25 @@ class ChangeSearch:
 
     Attributes:
         apply: Returns the experiment with some changes, or raises `ScenarioError`.
-        stop: Returns True if no further change should be tried.
         veto: Returns why a change may not be added to the earlier ones, apart from `find_veto`.
         on_try: Receives each change before it is simulated.
         runner: If given, equally cheap changes are simulated at the same time.
         on_veto: Receives each change that is not simulated, and the reason.
         tries_again: Whether a change that has not helped a goal is tried after the next step too.
         size_nodes: If given, a cause only says that nodes are lacking, and this says which.
+        on_vain: Receives each change that has not helped.
+        on_step: Receives the changes so far whenever `improve` has added one.
     """
 
     apply: Callable[[Changes], Experiment]
-    stop: Callable[[], bool] = lambda: False
     veto: Veto = _veto_later_client_change
     on_try: OnTry = lambda change: None
     runner: Runner | None = None
     on_veto: OnVeto = lambda change, reason: None
     tries_again: bool = True
     size_nodes: SizeNodes | None = None
+    on_vain: OnTry = lambda change: None
+    on_step: Callable[[Changes], None] = lambda changes: None
     _assessments: dict[tuple[Objective[Any], str], Any] = field(default_factory=dict)
     #: The problem that an attempt has left in place. Other premises with it need no new attempt.
     _futile: dict[object, Assessment] = field(default_factory=dict)
@@ -271,7 +276,7 @@ class ChangeSearch:
         with a proposal for the new one.
         """
         before = self.assess(goal, changes)
-        if before is None or self.stop():
+        if before is None:
             return
         helpful: list[set[str]] = []  # The keys that each helpful change has set.
         for change in self._iter_tried(goal, changes, before, helpful, may_buy=looks_ahead):
@@ -321,7 +326,7 @@ class ChangeSearch:
         for (is_hardware, *_), equally_cheap in groupby(sorted(proposals, key=rank), rank):
             # The filter is lazy, because the result of one batch can rule out later changes.
             remaining = self._iter_sized(changes, filter(is_worth_trying, equally_cheap))
-            while tries[is_hardware] < MAX_TRIES and not self.stop():
+            while tries[is_hardware] < MAX_TRIES:
                 batch = list(islice(remaining, batch_size))
                 if not batch:
                     break
@@ -354,14 +359,15 @@ class ChangeSearch:
             self.on_try(change)
         variants = [add_change(changes, change) for change in batch]
         if self.runner:
-            # This fills the cache of assessments in parallel. The comparisons below only read it.
-            self.runner.map(partial(self.assess, goal), variants)
             model = self.runner.models.get(self.apply(()).loaded)
             self.runner.count_calculations(model, CALCULATIONS_PER_CHANGE * len(batch))
+            # This fills the cache of assessments in parallel. The comparisons below only read it.
+            self.runner.map(partial(self.assess, goal), variants)
         for change, variant in zip(batch, variants, strict=True):
             has_helped = self._helps(goal, changes, variant, ())
             self._priors[goal, _identify(change)] = -1 if has_helped else 1
             if not has_helped:
+                self.on_vain(change)
                 self._in_vain.add((goal, *change.cli_overrides))
 
         def compare(one: ScenarioChange, other: ScenarioChange) -> int:
@@ -391,6 +397,7 @@ class ChangeSearch:
             if extended is None:
                 break
             changes = extended
+            self.on_step(changes)
         return changes
 
     def has_proposals(self, goal: Objective[Any], changes: Changes) -> bool:
@@ -428,7 +435,7 @@ class ChangeSearch:
             groups = ((x,) for x in sorted(changes, key=lambda each: -COSTS.index(each.cost)))
         for group in groups:
             others = tuple(each for each in changes if each not in group)
-            must_keep = self.stop() or self._adds_memory_shortage(changes, others)
+            must_keep = self._adds_memory_shortage(changes, others)
             reasons = (self._reasons.get(_identify(each)) for each in group)
             judges = filter(None, (*reasons, *goals))
             if must_keep or any(self._is_better(goal, changes, others) for goal in judges):
@@ -452,7 +459,7 @@ class ChangeSearch:
         total = max(map(count_additions, chosen))
         too_few, enough = 0, total
         best = changes
-        while enough - too_few > max(1, tolerance * enough) and not self.stop():
+        while enough - too_few > max(1, tolerance * enough):
             count = (too_few + enough) // 2
             fewer = tuple(
                 scale_additions(x, system, count / total) if x in chosen else x for x in changes

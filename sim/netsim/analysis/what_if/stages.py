@@ -6,7 +6,6 @@ import math
 from dataclasses import replace
 from typing import Literal, NamedTuple
 
-from netsim.analysis.experiment.effort import get_effort
 from netsim.analysis.experiment.experiment import Experiment, override_duration, select_held_peaks
 from netsim.analysis.experiment.replay import build_event_overrides
 from netsim.analysis.experiment.run_length import RunPeriod, fit_period
@@ -58,7 +57,7 @@ def simulate_preview(scenario: Scenario, period: RunPeriod, models: ModelCache) 
     peak = _select_peak(scenario)
     short = replace(peak, period=period).build().model_copy(update={"thresholds": ()})
     model = models.get(short)
-    with open_runner(Execution(jobs=1), get_effort("verdict"), short.seed, "fast") as runner:
+    with open_runner(Execution(jobs=1), short.seed, "fast") as runner:
         runner.models = models
         evidence = runner.decide(Experiment(short))
     result = summarize_evidence(evidence, "fast", wall_s=0.0, is_judged=False)

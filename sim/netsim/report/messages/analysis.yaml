@@ -104,9 +104,13 @@ rows_not_matched: "Not compared, because only the second side has them: {{ rows 
 rows_riskier: >-
   It looks as if {{ rows | listed(limit=3) }} would do more harm than before, but that was not simulated alike on both
   sides. Compare the two files with --effort full.
+point_too_long: its thresholds are not decided within the limit on a verdict's work
+rows_in_doubt: >-
+  On at least one side, {{ rows | listed(limit=3) }} may do more harm than its run shows. Compare the two files with
+  --effort full.
 rows_unfinished: "The run of {{ rows | listed(limit=3) }} now ends before its outcome is known."
 nothing_compared: The two sides have no service, workload or figure in common, so nothing could be compared.
-side_interrupted: A simulation was interrupted, so the comparison is incomplete.
+side_interrupted: Ctrl-C or --max-time ended a simulation, so the comparison is incomplete.
 unmatched_workloads: "Not compared, because only one side has them: {{ workloads | listed }}."
 
 # Likely causes of a mismatch in a verification

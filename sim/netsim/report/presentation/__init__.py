@@ -15,6 +15,7 @@ from netsim.report.presentation.defaults import list_default_notes
 from netsim.report.presentation.events import describe_events
 from netsim.report.presentation.failure_matrix import describe_failure_matrix
 from netsim.report.presentation.findings import describe_request_path, list_findings, list_risks
+from netsim.report.presentation.open_parts import describe_open_parts
 from netsim.report.presentation.recommendations import (
     describe_data_loss_hint,
     describe_recommendation,
@@ -105,4 +106,5 @@ def build_run_view(result: ResultData) -> RunView:
         data_loss_hint=describe_data_loss_hint(result),
         unknowns=describe_unknowns(result),
         sizing=describe_sizing(result),
+        open_parts=describe_open_parts(result),
     )

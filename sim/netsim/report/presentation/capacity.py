@@ -109,6 +109,8 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
         if "cpu" in summary.unknowns:
             return KeyFigure("Max load", "not searched", "(no CPU time is known)")
         is_skipped = command is not None and command.effort == "verdict"
+        if "max_load" in summary.skipped_steps:
+            return KeyFigure("Max load", "unknown", "(its search did not finish)")
         return KeyFigure("Max load", "not searched", "(--effort verdict)" if is_skipped else "")
     factor = summary.capacity.factor.value
     rps = summary.capacity.rps
@@ -121,6 +123,8 @@ def describe_max_load(result: ResultData) -> KeyFigure | None:
         return KeyFigure("Max load", value, "even the lowest load does not pass")
     headroom = _describe_headroom(result, summary.capacity, summary.load_rps)
     interval = _format_interval(summary)
+    if not summary.capacity.is_confirmed:
+        interval = ", ".join(filter(None, (interval, "unconfirmed")))
     detail = ", ".join(filter(None, (interval and f"({interval})", headroom)))
     prefix = "about " if summary.estimates else ""
     return KeyFigure("Max load", prefix + value, detail)

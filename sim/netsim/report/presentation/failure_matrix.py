@@ -61,6 +61,7 @@ from netsim.results.schema.failure_matrix import (
     LEADER_TARGET,
     STANDARD_FAULT_S,
     FailureImpact,
+    are_losses_similar,
 )
 from netsim.results.schema.outcome import Outcome
 from netsim.scenario.safety import is_assumed_service
@@ -144,6 +145,8 @@ def _describe_harm(result: ResultData, row: FailureImpact) -> str:
     is_said = effects and row.result == Outcome.LOSES_JOBS and name_work(row) != "requests"
     if row.result == Outcome.UNFINISHED:
         effects.append("the swarm has not settled when the run ends")
+    elif row.doubts and not _is_certain_overload(row):
+        effects.append(render(row.doubts[0]))
     elif row.loses_only_sessions:
         effects.append(outcome)
     elif outcome == LATE_JOBS_TEXT and row.jobs:
@@ -188,7 +191,7 @@ def describe_consequence(result: ResultData, row: FailureImpact) -> tuple[str, s
     if row.has_lasting_failures and row.result != Outcome.UNFINISHED:
         count = round(round_to_two_digits(row.projected_failures))
         return condition, f"about {count:,} {name_work(row)} fail in 30 minutes"
-    if is_lower_bound(row):
+    if is_lower_bound(row) or row.doubts:
         about = "at least "
     noun = name_work(row, failed)
     effects = {
@@ -384,6 +387,7 @@ def _list_methods(result: ResultData, rows: Sequence[FailureImpact]) -> Iterator
         shares = [row.load_share for row in approximate if row.load_share < 1]
         parts = [f"{format_percent(max(shares), 1)} of the load"] if shares else []
         parts += ["some of the steps"] if any(row.steps for row in approximate) else []
+        parts = parts or ["several events"]
         yield (
             f'Figures with "about" are scaled from a run of {" or ".join(parts)}, in which the '
             "thresholds were not checked. --event runs a whole row at the full load."
@@ -435,6 +439,10 @@ def describe_outcome(row: FailureImpact) -> tuple[str, Tone]:
     if row.is_ongoing and row.ends_within_s:
         is_dead = any(each.code == "dead_connection" for each in row.causes)
         return "hangs on dead connections" if is_dead else "recovers late", tone
+    if _is_certain_overload(row):
+        return "is overloaded", "bad"
+    if row.doubts and row.result == Outcome.MAY_BE_OVERLOADED:
+        return "in doubt", tone
     if row.method == "screened":
         text = _TEXT_WITHOUT_RUN.get(row.result, text)
     missed = [check for check in row.thresholds if is_missed(check)]
@@ -448,6 +456,21 @@ def describe_outcome(row: FailureImpact) -> tuple[str, Tone]:
         if worst.status != "fail" and worst.kind == "capacity":  # A short tail can be a burst.
             text = text.replace("stays", "may stay")
     return text, tone
+
+
+def _is_certain_overload(row: FailureImpact) -> bool:
+    """Return whether no run has had the full load, which by calculation exceeds a capacity."""
+    is_calculated = row.outcome_cause is not None and row.outcome_cause.code == CauseCode.OVERLOAD
+    return is_calculated and row.result == Outcome.MAY_BE_OVERLOADED and row.method == "approximate"
+
+
+def _describe_doubt(row: FailureImpact) -> str:
+    """Return a clause on why a row is in doubt, and on its worst case."""
+    clause = render(row.doubts[0])
+    worst_case = round_to_two_digits(row.worst_case_failures or 0)
+    if are_losses_similar(row.projected_failures, worst_case):
+        return clause
+    return f"{clause}, and then up to {worst_case:,.0f} could fail"
 
 
 def _list_screening_clauses(row: FailureImpact) -> list[str]:
@@ -503,6 +526,8 @@ def _summarize_cause(result: ResultData, row: FailureImpact) -> str:
         return "; ".join(map(keep_first_sentence, _list_screening_clauses(row)[:2]))
     if _blames_assumed_proxy(row):
         return "this depends on your reverse proxy, which is not in the file"
+    if row.doubts and not (row.is_ongoing or _is_certain_overload(row)):
+        return _describe_doubt(row)
     cause = name_main_cause(row, is_lasting=row.has_lasting_errors or not row.failed.value)
     if not cause:
         return ""
@@ -560,7 +585,9 @@ def _describe_row(
     if row.fails_threshold and row.result == Outcome.RECOVERS:
         outcome, tone = "fails a threshold", "bad"
     has_no_phase = row.is_ongoing or row.lost_data or _blames_assumed_proxy(row)
-    if row.method == "screened" and row.result not in (Outcome.NOT_SIMULATED, Outcome.NOT_TESTED):
+    is_screened = row.method == "screened"
+    has_outcome = row.result not in (Outcome.NOT_SIMULATED, Outcome.NOT_TESTED)
+    if (is_screened and has_outcome) or _is_certain_overload(row):
         is_about_load = row.result in (Outcome.OVERLOADED, Outcome.MAY_BE_OVERLOADED)
         load = f": {row.screening.utilization:.0%}" if is_about_load and row.screening else ""
         outcome += f" (calculated{load})"
@@ -571,6 +598,8 @@ def _describe_row(
         () if is_in_label or row.is_node_assumed else row.equivalent[row.target == LEADER_TARGET :]
     )
     errors_for, failed = _format_figures(result, row)
+    cause = add_longest_phase(_describe_cause(row), None if has_no_phase else row)
+    doubt = f"In doubt: {_describe_doubt(row)}." if row.doubts else ""
     has_several_workloads = len(result.workload_metrics) > 1 and not result.summary.is_load_assumed
     return FailureMatrixRow(
         label=_label_row(result, row, leaders),
@@ -578,7 +607,7 @@ def _describe_row(
         errors_for=errors_for,
         failed_requests=failed,
         result=outcome,
-        cause=add_longest_phase(_describe_cause(row), None if has_no_phase else row),
+        cause=f"{cause} {doubt}".strip(),
         short_cause=_summarize_cause(result, row),
         tone=tone,
         impact=row,

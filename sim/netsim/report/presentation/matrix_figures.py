@@ -67,8 +67,9 @@ def format_error_duration(row: FailureImpact) -> ImpactFigure:
     if row.errors_for_s.value:
         return _format_estimate(row, row.errors_for_s, format_seconds)
     if (row.failed.value or 0) > MAX_NEGLIGIBLE_FAILURES:
-        return ImpactFigure("sporadic", "(under 1% fail)")
-    return _NO_FIGURE if is_lower_bound(row) else ImpactFigure(f"{_about(row)}0 s", "")
+        return _NO_FIGURE if row.doubts else ImpactFigure("sporadic", "(under 1% fail)")
+    is_unknown = is_lower_bound(row) or row.doubts
+    return _NO_FIGURE if is_unknown else ImpactFigure(f"{_about(row)}0 s", "")
 
 
 def format_failures(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]) -> ImpactFigure:
@@ -92,7 +93,7 @@ def format_failures(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]
         return ImpactFigure(f"0 in {format_steps(row)}", "")
     if not row.failed.value:
         return ImpactFigure(f"{_about(row)}0", "")
-    if not count_failures(row):
+    if not (count_failures(row) or row.doubts):
         return ImpactFigure("under 1", "")
     figure = _format_estimate(row, row.failed, _format_count)
     nouns = name_work(row, count_failures(row))
@@ -125,6 +126,8 @@ def _name_place(place: Place) -> str:
 
 
 def _about(row: FailureImpact) -> str:
+    if row.doubts:
+        return "at least "
     return "about " if row.method == "approximate" else ""
 
 
@@ -136,7 +139,7 @@ def _format_estimate(
     row: FailureImpact, estimate: SampledEstimate, format_value: Callable[[float], str]
 ) -> ImpactFigure:
     value, low, high = (format_value(x or 0) for x in (estimate.value, estimate.low, estimate.high))
-    if row.method == "partial":
+    if row.method == "partial" or row.doubts:
         return ImpactFigure(f"at least {value}", "")
     if is_lower_bound(row):
         return ImpactFigure(f"over {value}", "")

@@ -13,7 +13,7 @@ from netsim.core.formatting import (
     join_with_conjunction,
 )
 from netsim.core.messages import message
-from netsim.core.portability import quote_set_options
+from netsim.core.portability import quote_arguments, quote_set_options
 from netsim.core.prices import format_monthly_cost
 from netsim.report.messages import render
 from netsim.report.presentation.capacity import choose_max_load_significant_digits
@@ -39,7 +39,7 @@ from netsim.results.problems import list_simulated_problems
 from netsim.results.result import ResultData
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.outcome import Outcome
-from netsim.results.schema.summary import Performance, Recommendation
+from netsim.results.schema.summary import Performance, Recommendation, UntestedChange
 from netsim.results.schema.thresholds import ThresholdResult
 
 # A figure that gets worse by less than this factor is probably noise, not a trade-off.
@@ -87,20 +87,44 @@ def find_first_answer(result: ResultData) -> AnswerKind:
     for problem in list_simulated_problems(result.summary):
         if problem.cures:
             break
-        if problem.reason:
+        if problem.reason or problem.untested_cure:
             return "note"
     return "recommendation"
 
 
 def list_recommendation_notes(result: ResultData) -> list[str]:
     """Say why the verdict or the worst failure has no recommendation, or that none is needed."""
+    texts = _explain_open_problems(result)
+    texts += describe_weaker_changes(result)
+    if _has_unsolved_goal(result):
+        texts.append("To search for a patch that passes, run `netsim fix` with the same goals.")
+    texts += _describe_skipped_steps(result)
+    summary = result.summary
+    if summary.missing_parts:  # A search that has ended early shows nothing.
+        texts.append(describe_missing_parts(summary.missing_parts))
+    is_unfinished = result.interrupted or summary.skipped_steps
+    if texts or summary.recommendations or not summary.capacity or is_unfinished:
+        return texts
+    if summary.is_load_assumed or summary.fails_by_guess:
+        return []
+    if summary.load_status != "ok" and summary.result != "pass":
+        return [render(message("no_change.none_helped", tried=()))]
+    if summary.load_status == "ok" and summary.result == "pass":
+        return _describe_sufficient_capacity(result)
+    return []
+
+
+def _explain_open_problems(result: ResultData) -> list[str]:
     texts = []
     problems = list_simulated_problems(result.summary)
     first_by_reason = {each.reason: each for each in reversed(problems)}
     for each in problems:
-        if each.reason is None or first_by_reason[each.reason] is not each:
+        if each.untested_cure and not each.reason:
+            reason = _describe_untested_cure(each.untested_cure)
+        elif each.reason and first_by_reason[each.reason] is each:
+            reason = render(each.reason)
+        else:
             continue
-        reason = render(each.reason)
         if (index := each.failure_matrix_index) is not None:
             condition = format_failure_condition(find_shown_row(result, index))
             reason = f"{to_sentence(condition).removesuffix('.')}: {reason}"
@@ -110,22 +134,12 @@ def list_recommendation_notes(result: ResultData) -> list[str]:
         elif each.source == "thresholds" and result.summary.recommendations:
             reason = f"For the failed thresholds: {reason}"
         texts.append(reason)
-    texts += describe_weaker_changes(result)
-    if _has_unsolved_goal(result):
-        texts.append("To search for a patch that passes, run `netsim fix` with the same goals.")
-    texts += _describe_skipped_steps(result)
-    summary = result.summary
-    if summary.missing_parts:  # A search that has ended early shows nothing.
-        texts.append(describe_missing_parts(summary.missing_parts))
-    if texts or summary.recommendations or not summary.capacity or result.interrupted:
-        return texts
-    if summary.is_load_assumed or summary.fails_by_guess:
-        return []
-    if summary.load_status != "ok" and summary.result != "pass":
-        return [render(message("no_change.none_helped", tried=()))]
-    if summary.load_status == "ok" and summary.result == "pass":
-        return _describe_sufficient_capacity(result)
-    return []
+    return texts
+
+
+def _describe_untested_cure(cure: UntestedChange) -> str:
+    options = quote_arguments(*(x for item in cure.set.items() for x in ("--set", "=".join(item))))
+    return f"{to_sentence(render(cure.title))} This was not simulated; `{options}` tests it."
 
 
 def _describe_sufficient_capacity(result: ResultData) -> list[str]:
@@ -150,12 +164,14 @@ def _has_unsolved_goal(result: ResultData) -> bool:
 
 
 def _describe_skipped_steps(result: ResultData) -> list[str]:
-    """Return one note on everything that did not fit the budget, or none."""
+    """Return one note on the steps that were left out. With a budget, the last line has those."""
     names = [PART_BY_STEP[step] for step in result.summary.skipped_steps]
     if not names:
         return []
     if result.manifest.timed_out:
         return [f"Left out because of --max-time: {join_with_conjunction(names)}."]
+    if result.manifest.budget_s:
+        return []
     note = f"To save time, netsim did not look for {join_with_conjunction(names, 'or')}."
     command = result.manifest.command
     if not (command and command.effort == "full"):

@@ -176,7 +176,8 @@ def describe_verdict(result: ResultData) -> Verdict:
     if result.summary.missing_parts:
         return _describe_incomplete(result)
     if "thresholds" in result.summary.skipped_steps and result.status != "fail":
-        return Verdict("INCONCLUSIVE", "--max-time ended the checks of the thresholds.", "warning")
+        limit = "--max-time" if result.manifest.timed_out else "The limit on a verdict's work"
+        return Verdict("INCONCLUSIVE", f"{limit} ended the checks of the thresholds.", "warning")
     verdict = _describe_thresholds(result)
     if result.selected_events and result.summary.failure_matrix:
         verdict = verdict._replace(sentence=f"{verdict.sentence} No other event was simulated.")

@@ -386,6 +386,7 @@ class RunView(NamedTuple):
         data_loss_hint: How to keep the data that a failure would lose, or an empty string.
         unknowns: None if the nodes, the load and a CPU time are known.
         sizing: The nodes that could go. None if that was not calculated.
+        open_parts: What the budget has left unconfirmed, or an empty string.
     """
 
     name: str
@@ -421,3 +422,4 @@ class RunView(NamedTuple):
     data_loss_hint: str = ""
     unknowns: UnknownsView | None = None
     sizing: SizingView | None = None
+    open_parts: str = ""

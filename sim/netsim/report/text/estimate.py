@@ -6,7 +6,9 @@ from netsim.analysis.first_estimate import FirstEstimate
 from netsim.core.formatting import format_group_node, format_rps
 from netsim.network.model.names import parse_resource_name
 from netsim.report.messages import name_resource
+from netsim.report.presentation.phrases import format_max_load
 from netsim.report.text.layout import wrap
+from netsim.results.schema.summary import Capacity
 
 
 def render_estimate(estimate: FirstEstimate) -> str:
@@ -20,3 +22,8 @@ def render_estimate(estimate: FirstEstimate) -> str:
     full_rps = estimate.load_rps / estimate.busiest.utilization
     text = f"with even balancing, about {format_rps(full_rps)} fill the {name_resource(name)}."
     return wrap(f"Estimate before simulating: {text}", "")
+
+
+def render_bracket(capacity: Capacity) -> str:
+    """Return a line on a max load whose low end has yet to be confirmed."""
+    return f"Max load, unconfirmed: {format_max_load(capacity.rps, 2)}"

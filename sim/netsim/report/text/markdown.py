@@ -47,6 +47,7 @@ def render_run_markdown(result: ResultData) -> str:
     if view.unknowns:
         paragraphs += map(escape_markdown, view.unknowns.closing_notes)
         paragraphs.append(_format_block(UnwrappedCommandText(view.unknowns.next_command)))
+    paragraphs += filter(None, [_format_sentence(view.open_parts)])
     paragraphs += [f"**Warning:** {escape_markdown(render(each))}" for each in result.warnings]
     return "\n\n".join(paragraphs) + "\n"
 

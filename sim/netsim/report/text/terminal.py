@@ -131,8 +131,9 @@ def _is_known(title: str, result: ResultData) -> bool:
 
 
 def _has_room_for_capacity(result: ResultData) -> bool:
-    """Return whether there is a max load, which need not share its lines with events or risks."""
-    return bool(result.summary.capacity) and not (result.failovers or list_risks(result))
+    """Return whether the max load is final, and need not share its lines with events or risks."""
+    capacity = result.summary.capacity
+    return bool(capacity and capacity.is_confirmed) and not (result.failovers or list_risks(result))
 
 
 def _render_parts(
@@ -153,7 +154,8 @@ def _render_parts(
     sections = build_sections(copy_result_with_node_hostnames(result), view, verbose=verbose)
     first, *others = list_opening_lines(view)
     header = "\n".join(wrap(line, "") for line in (f"{view.name}: {first}", *others))
-    next_step = _format_next_step(view.unknowns)
+    endings = _format_next_step(view.unknowns), view.open_parts and wrap(view.open_parts, "")
+    next_step = "\n".join(filter(None, endings))
     verdict = _format_verdict(view.verdict)
     # The report's path always counts, so that it does not change what else is shown.
     closing_lines = 1 + len(next_step.splitlines()) + len(verdict.splitlines())

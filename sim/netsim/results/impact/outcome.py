@@ -109,6 +109,7 @@ class Circumstances(NamedTuple):
         coverage: Whether enough requests reach all, some or none of the affected services.
         has_too_few_runs: Whether there are too few runs to rule out a rare loss.
         lost_data: The data stores that restart without their data.
+        is_in_doubt: Whether a part of the load or of the steps may not show what all of it would.
         has_exhausted_limit: Whether the runs of `checks_after` have a `limit_exhausted_by_events`.
     """
 
@@ -125,6 +126,7 @@ class Circumstances(NamedTuple):
     lost_data: tuple[str, ...] = ()
     has_exhausted_limit: bool = False
     is_unfinished: bool = False
+    is_in_doubt: bool = False
 
     @property
     def is_load_tested(self) -> bool:
@@ -355,6 +357,8 @@ def _count_causes(causes: Iterable[Cause]) -> list[tuple[Cause, int]]:
 def classify(runs: Sequence[ClientImpact], known: Circumstances) -> Ending:
     """Decide how an event ends, from the worst of its runs and the state that it leaves."""
     ending = _classify_service(runs, known)
+    if known.is_in_doubt:
+        ending = ending._replace(may_be_overloaded=True)
     is_unfinished = ending.result in (Outcome.STUCK, Outcome.ROLLED_BACK)
     causes = (x for run in runs for x in (run.outcome.cause, run.outcome.two_copies) if x)
     emptied = {each.where for each in causes if _loses_data(each)} - set(known.lost_data)
@@ -431,7 +435,7 @@ def _classify_recovery(
     runs: Sequence[ClientImpact], known: Circumstances, *, may_be_overloaded: bool
 ) -> Outcome:
     """Name a recovery. "No impact" needs enough full runs, with requests to every affected part."""
-    if may_be_overloaded and not known.checks_after:
+    if known.is_in_doubt or (may_be_overloaded and not known.checks_after):
         return Outcome.MAY_BE_OVERLOADED
     is_harmless = _is_harmless(runs)
     if is_harmless and known.coverage == "none":
@@ -469,7 +473,7 @@ def _name_damage(
     if any(each.status == "fail" for each in known.checks_after):
         return Outcome.MISSES_THRESHOLDS
     if is_final or (cause and cause.code in (CauseCode.MEMBER_LOST, CauseCode.NO_SUITABLE_NODE)):
-        if known.is_nearly_full and not known.checks_after:
+        if known.is_in_doubt or (known.is_nearly_full and not known.checks_after):
             return Outcome.MAY_BE_OVERLOADED
         return Outcome.FEWER_REPLICAS
     return Outcome.DEGRADED
@@ -510,7 +514,7 @@ def _judge_overload(known: Circumstances, cause: Cause | None) -> Status:
     checks = known.checks_after
     if not checks:
         has_backlog = cause is not None and cause.code == CauseCode.BACKLOG
-        if has_backlog or known.is_nearly_full or known.overload:
+        if has_backlog or known.is_nearly_full or known.overload or known.is_in_doubt:
             return "inconclusive"
         return "pass"
     if known.has_exhausted_limit:  # This fails requests without any backlog.

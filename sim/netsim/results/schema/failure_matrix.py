@@ -6,6 +6,7 @@ from typing import Literal
 
 from netsim.core.criteria import MAX_NEGLIGIBLE_FAILURES, MIN_RUNS_FOR_T_INTERVAL
 from netsim.core.harm_levels import HarmLevel
+from netsim.core.messages import Message
 from netsim.core.stats.intervals import RoundedFloat
 from netsim.results.schema.base import ResultModel, SampledEstimate
 from netsim.results.schema.causes import ExplainedEvent
@@ -159,10 +160,11 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
     """
 
     method: MatrixMethod = "simulated"
-    """`simulated`: plain runs at the full load. `approximate`: a run at `load_share`, or of
-    some `steps`, whose counts are scaled to the whole. `screened`: only the scheduler and the
-    demand model, so there are no figures. If the nodes are assumed, a row of a service can have the
-    range of its downtime. Only stored results have `partial`: some steps of an update or drain."""
+    """`simulated`: plain runs at the full load. `approximate`: a run at `load_share`, of some
+    `steps`, or with other events, whose counts are scaled to the whole. `screened`: only the
+    scheduler and the demand model, so there are no figures. If the nodes are assumed, a row of a
+    service can have the range of its downtime.
+    Only stored results have `partial`: some steps of an update or drain."""
     load_share: RoundedFloat = 1.0
     """The share of the load that its runs had."""
     screening: Screening | None = None
@@ -208,7 +210,12 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
     """If a timer ends those failures: how long after the event it does at the latest. Examples are
     a DNS cache that expires, and TCP giving up dead connections."""
     may_be_overloaded: bool = False
-    """Whether such an overload is possible, but the runs could not decide it."""
+    """Whether the row is in doubt: an overload or more harm is possible, but no run has decided it.
+    Its counts are then lower bounds."""
+    doubts: tuple[Message, ...] = ()
+    """Why a part of the load or of the steps may not stand for the whole event, the worst first."""
+    worst_case_failures: RoundedFloat | None = None
+    """With `doubts`: what `projected_failures` could be by calculation. The row ranks by it."""
     has_hot_spot: bool = False
     """Only in stored results: whether `thresholds` describe a hot spot after an update."""
     has_few_requests: bool = False
@@ -309,6 +316,11 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
 
     @property
     def ranked_failures(self) -> float:
+        """`known_failures`, or the worst case of a row in doubt."""
+        return self.worst_case_failures or self.known_failures
+
+    @property
+    def known_failures(self) -> float:
         """`projected_failures`, but below all others for a cold start whose outage ends."""
         is_lasting = self.is_ongoing or self.has_lasting_damage
         return self.projected_failures if is_lasting or self.kind != "cold_start" else -1.0
@@ -323,3 +335,9 @@ class FailureImpact(OtherWork, ExplainedEvent, FailureCase):
         """A sort key that grows with what clients lose. Lost data comes first."""
         loss = self.ranked_failures
         return bool(self.lost_data), loss, -self.harm.rank, self.disconnected_s or 0.0
+
+    @property
+    def known_severity(self) -> tuple[bool, float, int, float]:
+        """The same without the worst case of a doubt."""
+        has_lost_data, _, harm, disconnected_s = self.severity
+        return has_lost_data, self.known_failures, harm, disconnected_s

@@ -151,6 +151,11 @@ class Manifest(ResultModel):
     """The scenario's own runs and those of the analysis. Null for a run from user code."""
     work_s: RoundedFloat | None = None
     """The CPU time of the answer on a reference machine, computed from counts of what it did."""
+    budget_s: RoundedFloat | None = None
+    """The limit on `work_s`. It grows with the swarm, and by what the verdict takes beyond half of
+    it. Null for `--effort verdict`."""
+    open_work_s: RoundedFloat = 0.0
+    """About how much more work the next runs of the figures would take that did not fit."""
     interrupted: bool = False
     """Whether the simulation was stopped before its last run."""
     timed_out: bool = False

@@ -202,6 +202,9 @@ class Capacity(ResultModel):
     no load failed; low is then the highest load that was tried."""
     rps: Estimate
     """In requests per second, counted as load_rps is."""
+    is_confirmed: bool = True
+    """Whether a plain verdict has passed at the low end, if there is one. Otherwise the range is
+    wider, so that it contains what such a verdict would give."""
     passed_rps: RoundedFloat | None = None
     """The highest load that passed in the search. Null if none did."""
     failed_rps: RoundedFloat | None = None
@@ -393,7 +396,7 @@ class Problem(ResultModel):
     other_changes: tuple[SimulatedChange, ...] = ()
     """For an incident of `--event`: the other changes that were simulated, the best first."""
     untested_cure: UntestedChange | None = None
-    """Only in stored results: a change that was named without a simulation."""
+    """The change that its cause suggests, if the budget had no room to simulate one."""
     client_change: Recommendation | None = None
     """A change that helped, but is not recommended because it edits a load generator."""
 

@@ -16,7 +16,7 @@ from collections.abc import Callable, Collection, Iterable
 from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, Future, wait
 from contextvars import ContextVar, copy_context
 from functools import partial
-from typing import Any, Self, TypeVar
+from typing import Any, Generic, Self, TypeVar
 
 from greenlet import getcurrent, greenlet
 
@@ -50,6 +50,53 @@ def pause(futures: Collection[Future[Any]]) -> None:
         current.parent.switch(futures)
     else:
         wait(futures, POLL_INTERVAL_S, FIRST_COMPLETED)
+
+
+class Call(Generic[Value]):
+    """A function that starts at once. After each wait for a worker, `advance_calls` resumes it.
+
+    Attributes:
+        futures: What it waits for.
+    """
+
+    def __init__(self, function: Callable[[], Value]) -> None:
+        self._future = Future[Value]()
+        self._coroutine = _Coroutine(partial(self._run, function))
+        self._coroutine.gr_context = copy_context()
+        self.futures: Collection[Future[Any]] = self._coroutine.switch()
+
+    @property
+    def is_done(self) -> bool:
+        """Whether it has returned or raised."""
+        return self._future.done()
+
+    def advance(self) -> None:
+        """Let it go on until it waits again."""
+        self.futures = self._coroutine.switch()
+
+    def result(self) -> Value:
+        """Return its value, or raise its error."""
+        return self._future.result()
+
+    def cancel(self) -> None:
+        """End it, together with the worker that it waits for."""
+        self._coroutine.throw()
+
+    def _run(self, function: Callable[[], Value]) -> Collection[Future[Any]]:
+        try:
+            self._future.set_result(function())
+        except Exception as error:  # It matters only if somebody asks for the result.
+            self._future.set_exception(error)
+        return ()
+
+
+def advance_calls(calls: Iterable[Call[Any]]) -> None:
+    """Wait for a moment or until a worker has finished, and let the unfinished calls go on."""
+    running = [call for call in calls if not call.is_done]
+    if running:
+        pause([future for call in running for future in call.futures])
+    for call in running:
+        call.advance()
 
 
 def _raise_if_crashed(error: BrokenExecutor) -> None:
@@ -91,14 +138,13 @@ class Executor:
             self._cluster.close()
 
     @property
-    def has_spare_worker(self) -> bool:
-        """Whether local workers are in use, and another call would keep none from its work."""
-        return 0 < len(self._busy) + len(self._queued) < self.jobs
+    def uses_workers(self) -> bool:
+        """Whether calls are long or many enough to go to workers, so that two can overlap."""
+        return self.jobs > 1 and (bool(self._cluster) or not self._is_small)
 
     @property
-    def uses_workers(self) -> bool:
-        """Whether calls are long enough to go to workers, so that two can overlap."""
-        return self.jobs > 1 and (bool(self._cluster) or self.call_time_s >= MIN_WORKER_CALL_S)
+    def _is_small(self) -> bool:
+        return self.call_time_s < MIN_WORKER_CALL_S and self._local_s < MAX_LOCAL_S
 
     def map(
         self,
@@ -165,8 +211,7 @@ class Executor:
         if self.jobs == 1 and not earlier_crashes:
             return here() if here else function(*args)
         is_alone = not isinstance(getcurrent(), _Coroutine)
-        is_small = self.call_time_s < MIN_WORKER_CALL_S and self._local_s < MAX_LOCAL_S
-        if here and (is_alone or is_small):
+        if here and (is_alone or self._is_small):
             started_s = time.process_time()
             value = here()
             self._local_s += time.process_time() - started_s

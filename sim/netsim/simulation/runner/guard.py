@@ -14,7 +14,12 @@ from netsim.core.errors import RunawayError
 from netsim.core.interrupt import WATCH_INTERVAL_S
 from netsim.network.model.entities import Model
 from netsim.simulation.run import SimulationRun
-from netsim.simulation.runner.work import RunSize, load_unit_costs, measure_open_run
+from netsim.simulation.runner.work import (
+    RunSize,
+    count_running_starts,
+    load_unit_costs,
+    measure_open_run,
+)
 
 
 class _Excess:
@@ -37,11 +42,15 @@ class RunGuard:
     """Compares the CPU time and the memory of this process with the work of one run.
 
     The run's own thread calls `observe`, and a watchdog calls `find_error`.
+
+    Attributes:
+        certain_work_s: The work that the finished run will have at least.
     """
 
     def __init__(self, model: Model) -> None:
         costs = load_unit_costs()
         setup_s = RunSize.of_setup(model).setup_work_s
+        self.certain_work_s = 0.0
         self._process = psutil.Process()
         self._work_s = self._paid_s = setup_s
         self._observed_at_s = time.monotonic()
@@ -62,7 +71,12 @@ class RunGuard:
         now_s = time.monotonic()
         if now_s > self._observed_at_s + WATCH_INTERVAL_S:
             self._observed_at_s = now_s
-            self._work_s = measure_open_run(run)._replace(timers=0, commands=0).work_s
+            size = measure_open_run(run)
+            self._work_s = size._replace(timers=0, commands=0).work_s
+            self.certain_work_s = size._replace(
+                started_tasks=count_running_starts(run.timeline),
+                has_data_plane=bool(run.scenario.workloads),
+            ).work_s
 
     def find_error(self) -> type[BaseException] | None:
         """Return the error that ends the run, if it has used too much."""

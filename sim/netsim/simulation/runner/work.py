@@ -8,7 +8,7 @@ and `benchmarks/fit_work.py` fits them.
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from functools import cache
 from typing import NamedTuple
 
@@ -177,8 +177,13 @@ def measure_run(model: Model, record: RunRecord) -> RunSize:
         length_s=record.simulated_ps / PS_PER_S,
         has_control_plane=model.scenario.has_task_changes,
         has_data_plane=bool(model.scenario.workloads),
-        started_tasks=sum(entry["what"] == "running" for entry in record.timeline),
+        started_tasks=count_running_starts(record.timeline),
     )
+
+
+def count_running_starts(timeline: Iterable[Mapping[str, object]]) -> int:
+    """Return the tasks that have begun to run in the timeline of a run."""
+    return sum(entry["what"] == "running" for entry in timeline)
 
 
 def measure_open_run(run: SimulationRun) -> RunSize:

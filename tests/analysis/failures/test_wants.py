@@ -7,15 +7,17 @@ from dataclasses import replace
 import pytest
 
 from netsim.analysis.experiment.case import Extent
-from netsim.analysis.experiment.effort import Effort
-from netsim.analysis.failures import schedule
+from netsim.analysis.experiment.effort import Budget
+from netsim.analysis.experiment.needs import Need
+from netsim.analysis.failures import requested, wants
 from netsim.analysis.failures.matrix import FailureMatrix
-from netsim.analysis.failures.schedule import decide_thresholds, simulate_all_rows, simulate_in_full
+from netsim.analysis.failures.requested import decide_thresholds, simulate_in_full
 from netsim.analysis.failures.selection import parse_event_pattern
-from netsim.analysis.failures.thresholds import count_wanted_runs, estimate_thresholds_work_s
+from netsim.analysis.failures.thresholds import count_wanted_runs
 from netsim.results.records.failures import FailedRequests
 from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.summary import Summary
+from tests.analysis.experiments import allow
 from tests.analysis.failures.scenarios import PINNED_DB
 from tests.analysis.failures.scripted_matrix import (
     Errors,
@@ -24,6 +26,7 @@ from tests.analysis.failures.scripted_matrix import (
     find_series,
     make_base,
     predict_utilization,
+    refine,
     screen,
 )
 from tests.analysis.failures.test_availability_rules import SWARM
@@ -55,7 +58,9 @@ def list_methods(matrix: FailureMatrix) -> dict[str, str]:
 @pytest.fixture
 def _light(monkeypatch: pytest.MonkeyPatch) -> None:
     """Make the rows as costly as in a large swarm, where each gets a tenth of the load."""
-    monkeypatch.setattr(schedule, "choose_extent", lambda *_: Extent(0.1))
+    monkeypatch.setattr(wants, "choose_extent", lambda *_: Extent(0.1))
+    monkeypatch.setattr(wants, "is_shareable", lambda _: False)
+    monkeypatch.setattr(wants, "estimate_work_s", lambda *_: 1)
     monkeypatch.setattr(FailedRequests, "grows_with_load", True)  # Made-up runs have no causes.
 
 
@@ -66,7 +71,7 @@ def harm_web_most(case, _index) -> Errors:
 def test_small_swarm_gets_a_run_of_every_row_at_the_full_load() -> None:
     matrix = screen(cheap_step_s=0)
 
-    simulate_all_rows(matrix)
+    refine(matrix)
 
     assert set(list_methods(matrix).values()) == {"simulated"}
 
@@ -75,7 +80,7 @@ def test_small_swarm_gets_a_run_of_every_row_at_the_full_load() -> None:
 def test_large_swarm_gets_light_rows_and_repeats_the_first() -> None:
     matrix = screen(script=harm_web_most, **NO_BUDGET)
 
-    simulate_all_rows(matrix)
+    refine(matrix)
 
     first, *others = matrix.add_to(Summary()).failure_matrix
     assert (first.target, first.method, first.load_share) == ("web", "simulated", 1)
@@ -87,7 +92,7 @@ def test_row_that_takes_the_first_place_is_repeated_too() -> None:
     matrix = screen(script=lambda case, _: Errors(5 if case.subject == "db" else 1), **NO_BUDGET)
     matrix.runner.light_script = lambda case, _: Errors({"web": 9, "db": 5}.get(case.subject, 1))
 
-    simulate_all_rows(matrix)
+    refine(matrix)
 
     methods = list_methods(matrix)
     assert next(iter(methods)) == "db"
@@ -101,24 +106,55 @@ def test_row_near_saturation_is_repeated_at_the_full_load(utilization: float, me
     crash = predict_utilization(find_series(matrix, "worker-2"), utilization, "worker-3/cpu")
     matrix.series = [crash, find_series(matrix, "web")]
 
-    simulate_all_rows(matrix)
+    refine(matrix)
 
     assert crash.row.method == method
 
 
 @pytest.mark.usefixtures("_light")
-@pytest.mark.parametrize(("budget_tasks", "is_repeated"), [(3000, True), (1, False)])
-def test_only_a_very_large_swarm_leaves_a_row_in_doubt(budget_tasks, is_repeated) -> None:
-    matrix = screen(script=harm_web_most, cheap_step_s=0)
+@pytest.mark.parametrize(("budget_s", "is_repeated"), [(4.5, True), (3.5, False)])
+def test_row_whose_repeat_does_not_fit_stays_in_doubt(budget_s, is_repeated) -> None:
+    """The two light runs and the worst row at the full load come first, and take 3 s."""
+    matrix = screen(script=harm_web_most, budget=Budget((budget_s,)), **NO_BUDGET)
     crash = predict_utilization(find_series(matrix, "worker-2"), 0.8, "worker-3/cpu")
     matrix.series = [crash, find_series(matrix, "web")]
-    for series in matrix.series:
-        add_runs(series, harm_web_most(series.case, 0), load_share=0.1)
-    matrix.runner.effort = replace(matrix.runner.effort, budget_s=1e-3, budget_tasks=budget_tasks)
 
-    simulate_all_rows(matrix)
+    refine(matrix)
 
-    assert (crash.has_full_rate, crash.row.may_be_overloaded) == (is_repeated, not is_repeated)
+    row = crash.row
+    assert (crash.has_full_rate, row.may_be_overloaded) == (is_repeated, not is_repeated)
+    assert row.result is (Outcome.RECOVERS if is_repeated else Outcome.MAY_BE_OVERLOADED)
+    assert [x.params["subject"] for x in row.doubts] == ["worker/cpu"] * (not is_repeated)
+
+
+@pytest.mark.usefixtures("_light")
+def test_row_in_doubt_ranks_by_its_worst_case_after_the_worst_that_is_known() -> None:
+    """With 9, 5 and 1 s of errors, the crash would be last."""
+    outages_s = {"web": 9, "db": 5}
+    matrix = screen(script=lambda case, _: Errors(outages_s.get(case.subject, 1)), **NO_BUDGET)
+    crash = predict_utilization(find_series(matrix, "worker-2"), 0.95, "worker-3/cpu")
+    matrix.series = [find_series(matrix, "db"), crash, find_series(matrix, "web")]
+
+    refine(matrix, Need.CONFIRMATION)
+
+    assert list(list_methods(matrix)) == ["web", "worker-2", "db"]
+    assert crash.row.worst_case_failures > find_series(matrix, "web").row.projected_failures
+
+
+@pytest.mark.usefixtures("_light")
+@pytest.mark.parametrize(("full_s", "is_cleared"), [(3, True), (8, False)])
+def test_repeat_that_agrees_clears_the_rows_that_go_less_far(full_s, is_cleared) -> None:
+    matrix = screen(
+        script=lambda case, _: Errors(9 if case.subject == "web" else full_s), **NO_BUDGET
+    )
+    matrix.runner.light_script = harm_web_most
+    high = predict_utilization(find_series(matrix, "worker-2"), 0.85, "worker-3/cpu")
+    low = predict_utilization(find_series(matrix, "worker-1"), 0.7, "worker-3/cpu")
+    matrix.series = [low, high, find_series(matrix, "web")]
+
+    refine(matrix, Need.DOUBT)
+
+    assert (high.has_full_rate, low.has_full_rate, low.doubts) == (True, not is_cleared, [])
 
 
 @pytest.mark.usefixtures("_light")
@@ -128,37 +164,41 @@ def test_light_row_that_does_not_recover_is_repeated_before_it_says_so() -> None
         Errors(80, 0.05) if case.subject == "worker-2" else harm_web_most(case, k)
     )
 
-    simulate_all_rows(matrix)
+    refine(matrix)
 
     row = find_series(matrix, "worker-2").row
     assert (row.method, row.result) == ("simulated", Outcome.RECOVERS)
 
 
 @pytest.mark.usefixtures("_light")
-@pytest.mark.parametrize("options", [{"level": "full"}, {}])
-def test_full_effort_and_thresholds_need_the_full_load(options: dict[str, str]) -> None:
-    matrix = screen(FEW_FAILURES, harm_web_most, **NO_BUDGET, **options)
+@pytest.mark.parametrize(
+    ("need", "light"), [(Need.PRECISION, set()), (Need.DETAIL, {"node", "drain"})]
+)
+def test_full_effort_and_thresholds_need_the_full_load(need: Need, light: set[str]) -> None:
+    matrix = screen(FEW_FAILURES, harm_web_most, **NO_BUDGET)
 
-    simulate_all_rows(matrix)
+    decide_thresholds(matrix)
+    refine(matrix, need)
 
-    kinds = {row.kind for row, _ in matrix.list_rows() if row.method == "approximate"}
-    assert kinds == (set() if options else {"node", "drain"})
+    assert {row.kind for row, _ in matrix.list_rows() if row.method == "approximate"} == light
 
 
 @pytest.mark.usefixtures("_light")
-@pytest.mark.parametrize(("errors", "leaders"), [(Errors(3), {False, True}), (Errors(80), {False})])
-def test_zone_is_lost_with_the_leader_too_unless_its_outage_lasts(
-    errors: Errors, leaders: set[bool], monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize(("need", "leaders"), [(Need.DOUBT, {True}), (Need.DETAIL, {False, True})])
+def test_zone_with_the_leader_stands_for_that_without_until_it_has_a_run(
+    need: Need, leaders: set[bool], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(schedule, "choose_load_share", lambda *_: 0.1)
+    monkeypatch.setattr(wants, "choose_load_share", lambda *_: 0.1)
     zones = {f"nodes.{group}.labels": "{zone: [a, b, c]}" for group in ("manager", "worker")}
-    matrix = screen(zones, lambda *_: errors, **NO_BUDGET)
-    occurrences = sum(series.occurrences for series in matrix.series)
+    matrix = screen(zones, **NO_BUDGET)
 
-    simulate_all_rows(matrix)
+    refine(matrix, need)
 
-    assert {row.has_leader for row, _ in matrix.list_rows() if row.kind == "zone"} == leaders
-    assert sum(series.occurrences for series in matrix.series) == pytest.approx(occurrences)
+    rows = [row for row in matrix.add_to(Summary()).failure_matrix if row.kind == "zone"]
+    assert {row.has_leader for row in rows} == leaders
+    assert {name for row in rows for name in (row.target, *row.equivalent)} == {
+        f"zone={name}" for name in "abc"
+    }
 
 
 def test_approximate_row_passes_no_threshold() -> None:
@@ -215,12 +255,12 @@ def test_rows_are_ordered_by_what_clients_lose_in_half_an_hour() -> None:
     assert [row.projected_failures for row in rows] == pytest.approx([18_000, 8000, 600], rel=0.01)
 
 
-@pytest.mark.parametrize(("level", "runs"), [("quick", 1), ("full", 3)])
-def test_full_effort_averages_rows_whatever_that_costs(level: str, runs: int) -> None:
-    matrix = screen(level=level, **NO_BUDGET)
+@pytest.mark.parametrize(("need", "runs"), [(Need.DETAIL, 1), (Need.PRECISION, 3)])
+def test_full_effort_averages_rows_whatever_that_costs(need: Need, runs: int) -> None:
+    matrix = screen(**NO_BUDGET)
     del matrix.series[1:]
 
-    simulate_all_rows(matrix)
+    refine(matrix, need)
 
     assert count_runs(matrix) == {"worker-1": runs}
 
@@ -284,12 +324,10 @@ def test_row_is_repeated_only_within_a_factor_of_two_of_its_limit(
 def test_availability_needs_the_events_that_have_a_rate(for_s: int, status: str, runs: int) -> None:
     """Six nodes may each cost 3 s in a million."""
     matrix = screen(AVAILABLE, lambda *_: Errors(for_s), cheap_step_s=0)
-    assert estimate_thresholds_work_s(matrix) == len(CRASHES)
 
     decide_thresholds(matrix)
 
     assert (list_statuses(matrix), count_runs(matrix)) == ([status], dict.fromkeys(CRASHES, runs))
-    assert estimate_thresholds_work_s(matrix) == 0
 
 
 @pytest.mark.parametrize(
@@ -303,7 +341,7 @@ def test_summary_lists_the_rows_without_runs(note: str, *, is_stopped: bool) -> 
 
     summary = matrix.add_to(Summary())
 
-    assert {each.target for each in summary.failure_matrix_skipped} == {"db", "web", "admin"}
+    assert {each.target for each in summary.failure_matrix_skipped} == {"db", "web"}
     assert (summary.failure_matrix_note.code, summary.unreached_services) == (note, ("admin",))
 
 
@@ -349,7 +387,7 @@ def test_costly_update_leaves_out_the_workloads_that_do_not_reach_its_service() 
         "load.staff": "{from: outside, to: 'admin:81', rate: 5/s}",
         "load.clerks": "{from: outside, to: 'desk:82', rate: 5/s}",
     }
-    runner = ScriptedRunner(effort=Effort(cheap_runs_s=0))
+    runner = ScriptedRunner(allowances=allow(cheap_runs_s=0))
     base = make_base(values)
     workloads = dict.fromkeys(base.system.load, made_up.make_steady_requests())
     runner.no_fault = made_up.make_busy_run(workloads=workloads)
@@ -452,7 +490,7 @@ def test_swarm_with_events_in_its_warm_up_gets_a_note_instead_of_rows() -> None:
 
 
 def test_thresholds_need_no_further_run_once_all_have_failed(monkeypatch) -> None:
-    monkeypatch.setattr(schedule, "BATCH_SIZE", 4)
+    monkeypatch.setattr(requested, "BATCH_SIZE", 4)
     matrix = screen({"thresholds": "[failure_matrix.*.errors_for < 1s]"}, lambda *_: Errors(9))
 
     decide_thresholds(matrix)
