@@ -35,6 +35,12 @@ def set_allowances(monkeypatch: pytest.MonkeyPatch, **values: float) -> None:
 
 def set_budget(monkeypatch: pytest.MonkeyPatch, budget_s: float) -> None:
     """Give `quick` this much work, whatever the swarm and its verdict are."""
-    values = {"base_s": budget_s, "per_task_s": 0, "max_rows_s": 0, "verdict_fraction": 1e12}
+    values = {
+        "base_s": budget_s,
+        "per_task_s": 0,
+        "per_service_s": 0,
+        "max_rows_s": 0,
+        "verdict_fraction": 1e12,
+    }
     for name, value in values.items():
         monkeypatch.setitem(load_budget_constants(), name, value)

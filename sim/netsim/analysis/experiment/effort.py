@@ -42,7 +42,8 @@ def plan_budget(effort: Effort, size: RunSize) -> Budget:
     constants = load_budget_constants()
     row_s = size.with_steady_load(size.events_per_s * constants["row_length_s"]).work_s
     rows_s = min(constants["full_rate_rows"] * row_s, constants["max_rows_s"])
-    limits_s = [round(constants["base_s"] + constants["per_task_s"] * size.tasks + rows_s, 1)]
+    swarm_s = constants["per_task_s"] * size.tasks + constants["per_service_s"] * size.services
+    limits_s = [round(constants["base_s"] + swarm_s + rows_s, 1)]
     if effort == "quick":
         return Budget(tuple(limits_s), Need.DETAIL)
     last_s = max(constants["full_s"], constants["full_factor"] * limits_s[0])

@@ -118,9 +118,9 @@ class RunStore:
         """Return `decide` of each item. The experiments of all items are simulated side by side."""
         return self.scheduler.map(decide, list(items))
 
-    def set_need(self, need: Need) -> None:
-        """Say how urgent the following runs of the current figure are."""
-        self.scheduler.set_need(need)
+    def set_need(self, need: Need, after_s: float = 0.0) -> None:
+        """Say how urgent the runs of the current figure are, after some more work."""
+        self.scheduler.set_need(need, after_s)
 
     def estimate_run_work_s(self, experiment: Experiment) -> float:
         """Return the expected work of one run of an experiment without an event.

@@ -35,15 +35,28 @@ _Result = TypeVar("_Result")
 
 @dataclass(eq=False)
 class _Refinement:
-    """A call of `Figure.refine` that is under way. With a `need`, that replaces the figure's."""
+    """A call of `Figure.refine` that is under way.
+
+    Attributes:
+        need: Replaces that of the figure.
+        next_need: Replaces that in turn, once further bids have asked for `grace_s` of work.
+    """
 
     scheduler: Scheduler
     figure: Figure
     need: Need | None = None
+    next_need: Need | None = None
+    grace_s: float = 0.0
     bidder: Bidder = field(init=False)
 
     def __post_init__(self) -> None:
         self.bidder = Bidder(self._refine)
+
+    def count(self, bid: Bid) -> None:
+        """Note a bid that the figure is about to make."""
+        if self.grace_s <= 0:
+            self.need = self.next_need
+        self.grace_s -= bid.work_s
 
     def _refine(self) -> None:
         _current.set(self)
@@ -163,10 +176,11 @@ class Scheduler:
         result: _Result = figure.results[0]
         return result
 
-    def set_need(self, need: Need) -> None:
-        """Give the further bids of the current figure another need."""
+    def set_need(self, need: Need, after_s: float = 0.0) -> None:
+        """Give the current figure another need, once it has bid for some more work."""
         if refinement := self._find_refinement():
-            refinement.need = need
+            refinement.next_need = need
+            refinement.grace_s = after_s
 
     def ask(self, bid: Bid) -> Any:
         """Wait until a bid has won, and return the value of its run.
@@ -174,8 +188,10 @@ class Scheduler:
         Raises:
             OutOfBudget: It never fits.
         """
-        if self._find_refinement() is None:
+        refinement = self._find_refinement()
+        if refinement is None:
             return self.call(lambda: self.ask(bid))
+        refinement.count(bid)
         while (award := wait_for_award([bid])).cut_at_s is not None:
             bid = bid._replace(work_s=2 * max(bid.work_s, award.cut_at_s))
         if award.error:

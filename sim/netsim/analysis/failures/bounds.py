@@ -319,11 +319,13 @@ class Bound(NamedTuple):
         causes: What is recorded for the requests that it delays or refuses.
         iter_fills: Yields each one that a swarm has.
         is_measured: Whether its use is read from the run, and not calculated for the event.
+        is_fatal: Whether tasks are killed at it. They can then stay down, where others only refuse.
     """
 
     causes: tuple[CauseCode, ...]
     iter_fills: Callable[[Usage], Iterator[Fill]]
     is_measured: bool = True
+    is_fatal: bool = False
 
 
 BOUNDS = {
@@ -333,7 +335,9 @@ BOUNDS = {
     ),
     "connections": Bound((CauseCode.CONNECTIONS,), _of_tasks("connections", _count_connections)),
     "open_files": Bound((CauseCode.OPEN_FILES,), _of_tasks("open_files", _count_sockets)),
-    "memory": Bound((CauseCode.MEMORY,), _of_tasks("memory", _count_requests_in_memory)),
+    "memory": Bound(
+        (CauseCode.MEMORY,), _of_tasks("memory", _count_requests_in_memory), is_fatal=True
+    ),
     "pools": Bound((CauseCode.CLIENT_POOL,), _iter_pools),
     "concurrency": Bound((CauseCode.CONCURRENCY_LIMIT,), _iter_concurrency_limits),
     "rates": Bound((CauseCode.RATE_LIMIT,), _iter_rate_limits),

@@ -65,11 +65,13 @@ def _iter_fills(series: CaseSeries, run: CaseRun) -> Iterator[Doubt]:
     usage = Usage(run, series.peak.pilot, series.screener, series.prediction)
     for bound in BOUNDS.values():
         for fill in filter(_comes_near_saturation, bound.iter_fills(usage)):
-            doubt = _describe_overload(series, fill.subject, fill.during)
+            doubt = _describe_overload(series, fill.subject, fill.during, is_fatal=bound.is_fatal)
             yield doubt._replace(is_measured=bound.is_measured)
 
 
-def _describe_overload(series: CaseSeries, subject: str, level: float) -> Doubt:
+def _describe_overload(
+    series: CaseSeries, subject: str, level: float, *, is_fatal: bool = False
+) -> Doubt:
     """Return the doubt that something fills up. At worst, it serves only what it safely can."""
     screener = series.screener
     owner = subject.partition("/")[0]
@@ -80,7 +82,7 @@ def _describe_overload(series: CaseSeries, subject: str, level: float) -> Doubt:
     time_s = min(LOSS_HORIZON_S, prediction.duration_s)
     if series.row_kind == "external":
         time_s = min(time_s, STANDARD_FAULT_S)
-    if may_last or prediction.overload:
+    if may_last or prediction.overload or (is_fatal and level >= 1):
         time_s = LOSS_HORIZON_S
     refused = max(0.0, 1 - NEAR_SATURATION / level) * (rps or screener.load_rps) * time_s
     return Doubt(subject, level, message("doubt.fill", subject=subject), refused)
