@@ -33,7 +33,7 @@ def set_allowances(monkeypatch: pytest.MonkeyPatch, **values: float) -> None:
         monkeypatch.setitem(vars(load_allowances()), name, value)
 
 
-def set_budget(monkeypatch: pytest.MonkeyPatch, budget_s: float) -> None:
+def set_budget(monkeypatch: pytest.MonkeyPatch, budget_s: float, full_s: float = 0.0) -> None:
     """Give `quick` this much work, whatever the swarm and its verdict are."""
     values = {
         "base_s": budget_s,
@@ -42,5 +42,7 @@ def set_budget(monkeypatch: pytest.MonkeyPatch, budget_s: float) -> None:
         "max_rows_s": 0,
         "verdict_fraction": 1e12,
     }
+    if full_s:
+        values |= {"full_s": full_s, "full_factor": 1}
     for name, value in values.items():
         monkeypatch.setitem(load_budget_constants(), name, value)

@@ -28,7 +28,7 @@ from netsim.results.impact.causes import list_losses
 from netsim.results.impact.recovery import RECOVERY_CHECK_WINDOW_PS, get_swarm_recovery_time_ps
 from netsim.results.records.accounts import BACKGROUND_KINDS
 from netsim.results.records.failures import FailedRequests
-from netsim.results.records.run_record import RunRecord, WorkloadRecord, get_milestone_s
+from netsim.results.records.run_record import RunRecord, WorkloadRecord
 from netsim.results.schema.failure_matrix import are_losses_similar
 from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.place import Place
@@ -109,9 +109,7 @@ class Attribution:
         return any(each.failed or each.outage_s for each in harms)
 
     def _has_ended(self, series: CaseSeries) -> bool:
-        index = self._indexes[series]
-        is_over = get_milestone_s(self._record.failovers[index], "recovered_s") is not None
-        return is_over and self._record.outcomes[index].result is Outcome.RECOVERS
+        return self._record.outcomes[self._indexes[series]].result is Outcome.RECOVERS
 
     def _may_be_hidden(self, series: CaseSeries) -> bool:
         event = self._record.failovers[self._indexes[series]]
