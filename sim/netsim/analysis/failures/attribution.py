@@ -150,7 +150,7 @@ class Attribution:
             if place.kind in (*BACKGROUND_KINDS, "session"):
                 return place in footprint.background
             if place.caller:
-                return place.caller in footprint.waiting
+                return place in footprint.calls
             return place.name in (workloads if place.kind == "workload" else footprint.waiting)
 
         has_dead = any(

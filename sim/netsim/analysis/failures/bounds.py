@@ -101,9 +101,11 @@ class Usage(NamedTuple):
         """
         account = self.run.record.accounts.get(place)
         is_shared = self.is_shared(reached)
-        if account is None or (self.run.load_share == 1 and not is_shared):
+        if self.run.load_share == 1 and not is_shared:
             return None
         usual = read(self.pilot.accounts[place])[0] if place in self.pilot.accounts else 0.0
+        if account is None:  # One event of a shared run has only the accounts that it can change.
+            return (usual, usual) if self.run.is_shared else None
         mean, most = read(account)
         if is_shared:
             most += max(0.0, usual * self.run.load_share - mean)

@@ -20,12 +20,14 @@ class Footprint(NamedTuple):
     Attributes:
         services: Those that lose a task or hang, unless no request reaches them.
         waiting: These, and all services whose calls lead to them.
+        calls: The calls that `services` make, and those to `waiting`.
         workloads: The workloads whose requests reach `services`.
         background: The queues, asynchronous calls and sessions that need `services` or a lost node.
     """
 
     services: frozenset[str]
     waiting: frozenset[str]
+    calls: frozenset[Place]
     workloads: frozenset[str]
     background: frozenset[Place]
 
@@ -73,9 +75,14 @@ class Reach:
         places = {place for name in services for place in self._places[name]}
         if not self._entry_nodes.isdisjoint((*case.nodes, *case.drained)):
             places.update(Place("session", name) for name in self._model.scenario.sessions)
+        waiting = frozenset(find_reachable(services, self.callers.__getitem__))
+        graph = self._model.graph
+        calls = [call for name in services for call in graph.calls_by_caller.get(name, ())]
+        calls += (call for name in waiting for call in graph.list_calls_to(name))
         return Footprint(
             services,
-            frozenset(find_reachable(services, self.callers.__getitem__)),
+            waiting,
+            frozenset(map(Place.of_call, calls)),
             frozenset(x for name in services for x in self._traffic.workloads.get(name, ())),
             frozenset(places),
         )

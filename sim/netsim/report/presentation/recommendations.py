@@ -118,8 +118,10 @@ def _explain_open_problems(result: ResultData) -> list[str]:
     texts = []
     problems = list_simulated_problems(result.summary)
     first_by_reason = {each.reason: each for each in reversed(problems)}
+    cures = []
     for each in problems:
-        if each.untested_cure and not each.reason:
+        if each.untested_cure and not each.reason and each.untested_cure not in cures:
+            cures.append(each.untested_cure)
             reason = _describe_untested_cure(each.untested_cure)
         elif each.reason and first_by_reason[each.reason] is each:
             reason = render(each.reason)

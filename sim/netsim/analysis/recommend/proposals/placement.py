@@ -34,6 +34,8 @@ def propose_fewer_constraints(cause: Diagnosis) -> Iterator[ScenarioChange]:
         spec = cause.scenario.services.get(name)
         if spec is None or (spec.is_global and cause.code != "no_suitable_node"):
             continue
+        if cause.code == "single_replica" and spec.replicas == 1:  # It is alone on any node.
+            continue
         old = spec.placement.constraints
         pins = [text for text in old if not text.startswith("node.role")]
         pins.sort(key=lambda x: (not x.startswith("node.hostname"), _count_cores(cause.model, [x])))
