@@ -66,7 +66,7 @@ def test_decisions_have_one_owner(owner: str, decisions: set[str]) -> None:
 #: Who may read or say how much work there is room for. The last two only report it.
 READERS_BY_NAME = {
     "simulate_replication": {"experiment/run_store.py"},
-    "limits_s": {"experiment/effort.py", "experiment/scheduler.py"},
+    "budget.limits_s": {"experiment/scheduler.py"},
     "load_budget_constants": {"experiment/effort.py", "experiment/scheduler.py"},
     "scheduler.work_s": {"progress.py", "run.py"},
     "scheduler.budget_s": {"progress.py", "run.py"},
