@@ -183,7 +183,7 @@ stack:
     harm: cannot_serve
     quotes_repeats: true
     severity: error
-    why: The command or the configuration shows all ports of the container, and requests are sent to none of them. A proxy's routes decide where requests go, or else the published ports and the URLs in other services' variables. `netsim check` exits with code 3.
+    why: The command or the configuration shows all ports of the container, and requests are sent to none of them. A proxy's routes decide where requests go, or else the published ports and the URLs in other services' variables. A call on an overlay network goes to the container's port, and not to the published one. `netsim check` exits with code 3.
     fix: Use the same port on both sides.
   impossible-constraint:
     title: No node can meet a constraint
@@ -212,6 +212,14 @@ stack:
     harm: cannot_serve
     why: A service resolves and reaches another service only through a network that both are attached to.
     fix: Attach both services to the same overlay network.
+  unknown-host:
+    title: A host name does not resolve
+    verdict_effect: fails
+    needs_requests: true
+    quotes_repeats: true
+    harm: cannot_serve
+    why: Docker resolves the names, aliases and hostnames of services. Swarm ignores `container_name` and `links`. nginx looks up an address with a variable only if it has a `resolver`, and gRPC finds no name in `dns://HOST`.
+    fix: Use the name of the service, or give the service a network alias.
   no-replicas:
     title: Service has no replicas
     short: "{} cannot serve for lack of replicas"
@@ -308,6 +316,14 @@ stack:
     harm: lasting_outage
     why: Traefik's swarm provider reads the labels of services, and not those of containers. The service gets no route from it.
     fix: Copy the labels to deploy.labels.
+  traefik-route:
+    title: Traefik does not serve a route
+    verdict_effect: fails
+    needs_requests: true
+    quotes_repeats: true
+    harm: cannot_serve
+    why: Traefik serves the routers of a Swarm service only if its swarm provider reaches the Docker API, the service is enabled and has a port label, a router names one of its entry points, and both share a network. Otherwise it returns 404 or 504.
+    fix: Correct the labels, or the options of Traefik.
   traefik-local-tasks:
     title: Traefik misses deploy.labels, and tasks on other nodes
     verdict_effect: fails
@@ -418,8 +434,8 @@ stack:
     needs_requests: true
     harm: cannot_serve
     severity: error
-    why: Traefik exits if it gets an option of another major version, and `traefik healthcheck` fails without the ping option. PgBouncer exits if a number or a mode has quotes or a trailing comment. Swarm then restarts the task forever. netsim simulates the proxy without tasks, and `netsim check` exits with code 3.
-    fix: Correct the option or the health check.
+    why: Traefik exits if it gets an option of another major version, and `traefik healthcheck` fails without the ping option. PgBouncer exits if a number or a mode has quotes or a trailing comment, and nginx and HAProxy if the name of a server does not resolve. Swarm then restarts the task forever. `netsim check` exits with code 3.
+    fix: Correct the option, the name or the health check.
   request-path:
     title: Where the requests go
     verdict_effect: none
@@ -448,13 +464,23 @@ stack:
     fix: Attach the service to a network that is not internal, or remove the port.
   swarm-api-on-worker:
     title: Swarm API client can run on a worker
-    verdict_effect: none
+    verdict_effect: fails
+    needs_requests: true
     short: "On a worker, {} cannot use the Swarm API"
     harm: lasting_outage
-    why: The service reads the swarm's state through the Docker socket, which works only on managers.
+    why: The service reads the swarm's state through the Docker socket, which works only on managers. Traefik has no routes without it, so a run fails if it must run on a worker, and is inconclusive if it may.
     fix: Add the placement constraint node.role == manager.
 
 scenario:
+  unmet-need:
+    title: Service needs one that has no address
+    verdict_effect: fails
+    needs_requests: true
+    quotes_repeats: true
+    harm: cannot_serve
+    severity: error
+    why: Docker resolves a name only while its service has a running, healthy task. nginx and HAProxy look up every server at their start, also a backup or that of an unused route, and exit if one has no address. A proxy that already runs serves until its task is replaced.
+    fix: Run the service, or let the proxy look its name up later.
   shared-name:
     title: Several services have the same name
     verdict_effect: fails

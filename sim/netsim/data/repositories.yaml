@@ -80,11 +80,18 @@ grpc:
     - 'api|app'
   # Every server has these.
   common_services: [health, reflection, grpc]
+  # The policy in a service config or a channel's options, and the frameworks whose channels balance
+  # by default: grpc-spring, go-zero and Kratos.
+  round_robin: '(\bround_robin\b|RoundRobinConfig|roundrobin\.Name|@GrpcClient\(|zrpc\.(?:Must)?NewClient\(|kratos/v2/transport/grpc)'
   # These patterns are searched for. Their group is the name of the service in the .proto file.
   languages:
     proto: {declares: ['(?m)^\s*service (\w+)']}
     go:
-      calls: ['\.New(\w+)Client\(', '\b(\w+)\.New(?:G(?:rpc|RPC))?Client\(']
+      # A client of Connect or Twirp takes an HTTP client, and uses its pool unless it asks for gRPC.
+      calls:
+        - '(?<!connect)\.New(\w+)(?<!Protobuf)(?<!JSON)Client\((?!\s*&?http)'
+        - 'connect\.New(\w+)Client\([^;]{0,200}?WithGRPC\(\)'
+        - '\b(\w+)\.New(?:G(?:rpc|RPC))?Client\('
       serves: ['\.Register(\w+)Server\(', '\.Unimplemented(\w+)Server\b']
     py:
       calls: ['\b(\w+)Stub\(']

@@ -29,6 +29,16 @@ data_directories:
   redis: [{since: 0, path: /data}]
   valkey/valkey: [{since: 0, path: /data}]
 
+# Data stores that speak one protocol. `pattern` finds them in the name of a variable or an image, and
+# in a URL's scheme. The `images` listen on `port` unless their settings name another one.
+store_products:
+  - {pattern: 'postgres|^pg|postgis|timescale|pgvector', port: 5432, images: 'postgres|postgis/postgis|pgvector/pgvector|timescale/timescaledb|bitnami\w*/postgresql'}
+  - {pattern: 'mysql|maria|percona', port: 3306, images: 'mysql|mariadb|bitnami\w*/(mysql|mariadb)'}
+  - {pattern: 'mongo', port: 27017, images: 'mongo|bitnami\w*/mongodb'}
+  - {pattern: 'redis|valkey|keydb|dragonfly', port: 6379, images: 'redis|valkey/valkey|bitnami\w*/(redis|valkey)'}
+  - {pattern: 'memcache', port: 11211, images: 'memcached'}
+  - {pattern: 'mssql|sqlserver', port: 1433, images: 'mcr\.microsoft\.com/mssql/server'}
+
 # What shows that a call uses gRPC. Source: gRPC's naming specification and examples, and the
 # documentation of the images.
 grpc:
@@ -95,6 +105,10 @@ patterns:
   registry_variable: 'eureka|nacos|spring[._]cloud[._](consul|zookeeper)|^consul_'
   # Variables that a build hands to the browser.
   browser_variable: '^(vite|next_public|nuxt_public|react_app|vue_app|expo_public|public)_'
+  # Variables with the address of a site that an application puts into links and redirects.
+  link_variable: '^(app_)?(front_?end|client|site|public|web_?app|ui|nextauth)(_base)?_(url|uri|origin|host|domain)$'
+  # Variables for a test suite, or for a tool that only developers run.
+  test_variable: '^test(ing)?_|_test(_(url|uri|dsn|host))?$|(^|_)shadow_'
   address_variable: '_(url|uri|host|endpoint)$'
   # A host name or IP address that is neither the container's, its node's nor a placeholder.
   remote_host: '^(?!127\.|0\.|tasks\.|.*(localhost|docker\.internal)$)([a-z0-9-]+\.)+[a-z0-9]+$'

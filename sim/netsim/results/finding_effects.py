@@ -10,6 +10,7 @@ from collections.abc import Collection, Sequence
 
 from netsim.network.limits.max_connections import enforced_connection_limits
 from netsim.network.model.entities import Model
+from netsim.network.model.ranking import can_host
 from netsim.network.model.rescheduling import can_change_node
 from netsim.scenario.call_graph import get_call_graph
 from netsim.scenario.fan_out import list_unreached_services
@@ -29,7 +30,8 @@ def settle_effects(model: Model, findings: Sequence[Finding]) -> list[Finding]:
     needs_path = any(x.kind.needs_requests and x.verdict_effect != "none" for x in findings)
     unreached = set(list_unreached_services(model.scenario) if needs_path else ())
     settled = []
-    for finding in findings:
+    for original in findings:
+        finding = _rate_by_placement(model, original)
         if finding.verdict_effect == "none":
             settled.append(finding)
         elif _is_off_path(finding, unreached) or _is_ruled_out(model, finding, codes):
@@ -41,6 +43,21 @@ def settle_effects(model: Model, findings: Sequence[Finding]) -> list[Finding]:
     if model.scenario.has_implicit_thresholds:
         return settled
     return [each.with_effect("none") for each in settled]
+
+
+def _rate_by_placement(model: Model, finding: Finding) -> Finding:
+    """Weaken the finding that a client of the Swarm API is on a worker, unless it must be."""
+    name = finding.subjects[0] if finding.code == "swarm-api-on-worker" else None
+    if name not in model.scenario.services:
+        return finding
+    spec = model.scenario.services[name]
+    groups = {node.group for node in model.nodes.values() if can_host(node, spec)}
+    roles = {model.scenario.nodes[group].role for group in groups}
+    if roles == {"worker"}:
+        return finding
+    if "worker" not in roles or model.scenario.are_nodes_assumed:
+        return finding.with_effect("none")
+    return finding if spec.is_global else finding.with_effect("prevents_pass")
 
 
 def _is_off_path(finding: Finding, unreached: set[str]) -> bool:

@@ -20,6 +20,7 @@ from netsim.results.finding_effects import settle_effects
 from netsim.results.merged_findings import merge_findings
 from netsim.results.metrics.calls import find_failing_calls
 from netsim.results.metrics.run_metrics import RunMetrics
+from netsim.results.unmet_needs import find_unmet_needs
 from netsim.results.unverified_events import find_unverified_events
 from netsim.scenario.assumptions import Unknown
 from netsim.scenario.call_graph import iter_clients
@@ -75,6 +76,7 @@ def collect_findings(
             others.append(convert_limit_to_finding(limit, scenario))
     others += [
         *list_docker_bug_findings(model),
+        *find_unmet_needs(model),
         *_list_firewall_findings(model),
         *_list_egress_findings(model),
         *_list_distance_findings(model),

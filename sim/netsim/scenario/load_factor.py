@@ -66,6 +66,9 @@ def compute_load_factor_for_rate(scenario: Scenario, rps: float) -> float:
     if len(peaks) < len(workloads) or not sum(peaks):
         text = "a rate can replace only workloads that have a rate"
         help = "pass a factor such as 2x" if workloads else 'add a workload under "load"'
+        if scenario.is_generated and not workloads:
+            text = "no service of the stack seems to get requests from users"
+            help = 'add "x-netsim: {role: app}" to the service that does'
         raise ScenarioError([Problem(f"--load {rps:g}/s", 0, 0, "BAD_VALUE", "", text, help)])
     return rps / sum(peaks)
 

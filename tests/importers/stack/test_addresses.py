@@ -48,8 +48,8 @@ def test_service_is_found_by_each_of_its_names() -> None:
         "web: {image: a}",
         "db: {image: a, hostname: sql, container_name: box, networks: {default: {aliases: [pg]}}}",
     )
-    hosts = ["db", "DB.", "tasks.db", "shop_db", "sql", "box", "pg", "shopdb"]
-    assert [HostResolver(stack).list_services("web", x) for x in hosts] == [["db"]] * 7 + [[]]
+    hosts = ["db", "DB.", "tasks.db", "shop_db", "sql", "pg", "box", "shopdb"]
+    assert [HostResolver(stack).list_services("web", x) for x in hosts] == [["db"]] * 6 + [[]] * 2
 
 
 def test_short_name_means_the_own_stack_first_and_another_only_on_a_common_network() -> None:

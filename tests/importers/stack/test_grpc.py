@@ -191,16 +191,53 @@ def test_dockerfile_shows_the_port_and_the_language(write_stack, tmp_path):
     assert list_choices(scenario) == [("grpcio", "null")]
 
 
-@pytest.mark.parametrize("caller", ["web", "gateway"])
-def test_channel_to_all_tasks_is_assumed_to_balance(write_stack, caller):
-    variables = {"API_ADDR": "dns:///tasks.api:50051", "OTHER_URL": "http://other"}
+POLICY = {"GRPC_LB_POLICY": "round_robin"}
 
-    scenario = netsim.load(write_stack(variables, caller=caller))
+
+@pytest.mark.parametrize(
+    ("caller", "variables", "balance"),
+    [
+        ("web", {"API_ADDR": "dns:///tasks.api:50051"}, "pick_first"),
+        ("web", {"API_ADDR": "dns:/tasks.api:9000", **POLICY}, "round_robin"),
+        ("gateway", {"API_ADDR": "tasks.api:50051", **POLICY}, "round_robin"),
+        ("web", {"GRPC_CLIENT_API_ADDRESS": "dns:///tasks.api:9000"}, "round_robin"),
+        ("web", {"API_ADDR": "passthrough:///tasks.api:50051", **POLICY}, "pick_first"),
+        ("web", {"API_ADDR": "http://tasks.api:50051", **POLICY}, "pick_first"),
+    ],
+)
+def test_channel_to_all_tasks_balances_only_with_evidence(write_stack, caller, variables, balance):
+    scenario = netsim.load(write_stack({**variables, "OTHER_URL": "http://other"}, caller=caller))
 
     service = scenario.services[caller]
     call = service.routes["/api"].calls[0] if service.routes else service.calls[0]
-    assert (call.to.is_tasks, call.connection.balance) == (True, "round_robin")
-    assert list_choices(scenario, "balancing") == [("round_robin", "pick_first")]
+    assert (call.to.is_tasks, call.connection.balance) == (True, balance)
+    assert list_choices(scenario, "balancing") == []
+
+
+@pytest.mark.parametrize(
+    ("client", "expected"),
+    [
+        ("grpc.Dial(a); pb.NewApiClient(conn)", ("grpc", "pick_first")),
+        ('grpc.Dial(a, `{"round_robin":{}}`); pb.NewApiClient(conn)', ("grpc", "round_robin")),
+        (
+            "apiconnect.NewApiClient(client, url, connect.WithGRPC()) // grpc",
+            ("grpc", "pick_first"),
+        ),
+        ("apiconnect.NewApiClient(http.DefaultClient, url)", (None, "pick_first")),
+    ],
+)
+def test_source_shows_the_protocol_and_the_policy(write_stack, tmp_path, client, expected):
+    files = {"api/api.proto": "service Api {}", "api/a.go": "pb.RegisterApiServer(s, h)"}
+    for name, text in (files | {"web/a.go": client}).items():
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).write_text(text)
+        (tmp_path / name).with_name("Dockerfile").write_text("FROM golang")
+    address = {"API_URL": "tasks.api:9000" if expected[0] else "http://api:9000"}
+
+    scenario = netsim.load(write_stack(address, {"build": "api"}, {"build": "web"}))
+
+    (call,) = scenario.services["web"].calls
+    assert (call.client, call.connection.balance) == expected
 
 
 def write_stack_that_a_channel_overloads(write_stack):

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from netsim.core.messages import message
+from netsim.importers.stack.host_names import list_aliases
 from netsim.importers.stack.importer import ImportedStack
 from netsim.scenario.findings import FINDING_DROPPED_INPUT, make_finding
 from netsim.scenario.problems import Problem, ScenarioError
@@ -48,8 +49,10 @@ def _iter_culprits(
     position = problem.line, problem.col
     if problem.code == "CALL_CYCLE" and "calls" not in problem.path:
         # The importer has left out the cycles of plain names.
+        aliases = list_aliases(imported.stack)
         for name, calls in imported.draft.calls.items():
-            yield from ((name, index) for index, call in enumerate(calls) if call.shared_name)
+            shared = (i for i, call in enumerate(calls) if call.shared_name or call.to in aliases)
+            yield from ((name, index) for index in shared)
     for pattern in (("calls", "*", "to"), ("routes", "*", "calls", "*", "to")):
         for path, node in tree.find_all("services", "*", *pattern):
             if any((each.line, each.col) == position for each in _list_nodes(node)):

@@ -80,11 +80,15 @@ rules:
   - match: variable_address
     set: {passive_check: null}
 
+  # nginx never ejects the only server of a pool, but one that is marked `down` counts as a second.
+  - match: down_server
+    if: not (has_tasks or is_pool)
+    set: {passive_check.eject_single: true}
   - match: 'fail_timeout (\S+)'
-    if: has_tasks or is_pool
+    if: has_tasks or is_pool or 'down_server' in given
     set: {passive_check.fail_timeout: =time(value)}
   - match: 'max_fails ([1-9]\d*)'
-    if: has_tasks or is_pool
+    if: has_tasks or is_pool or 'down_server' in given
     set: {passive_check.max_fails: =number(value)}
   - match: '(?:max_fails 0|fail_timeout 0s?)'
     set: {passive_check: null}

@@ -97,12 +97,17 @@ class ProxyConfig:
         directives: All directives, whether or not they apply to an upstream.
         addresses: A directive for each address on which it listens, with that as its value.
         rejected: The directives because of which it exits at once.
+        start_names: The servers that it looks up at its start, also those of unused pools. It exits
+            if one of them has no address.
+        unresolved: The servers that it looks up for each request, without a resolver to ask.
     """
 
     upstreams: list[Upstream] = field(default_factory=list)
     directives: list[Directive] = field(default_factory=list)
     addresses: list[Directive] = field(default_factory=list)
     rejected: list[Directive] = field(default_factory=list)
+    start_names: list[Server] = field(default_factory=list)
+    unresolved: list[Server] = field(default_factory=list)
 
 
 def select(directives: Iterable[Directive], *names: str) -> list[Directive]:

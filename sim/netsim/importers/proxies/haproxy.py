@@ -33,6 +33,8 @@ def read_haproxy(source: ProxySource) -> ProxyConfig:
     resolvers = {each.value: each.block for each in select(sections, "resolvers")}
     for section in select(sections, "global", "frontend", "backend", "listen"):
         config.directives += section.block
+        if all(word != "-dr" for word, _ in source.arguments):  # It ignores failed lookups.
+            config.start_names += _iter_start_names(source, section)
         if section.name == "listen" or section.value in conditions or is_any_reachable:
             servers, backups, directives = _read_servers(source, section)
             for name in {each.value for each in select(directives, "server resolvers")}:
@@ -93,20 +95,14 @@ def _read_servers(
     servers = []
     backups = []
     directives = [section.derive("backend"), *section.block]
-    defaults: list[Directive] = []
-    for each in section.block:
-        index = _ADDRESS_INDEX.get(each.name)
-        if each.name == "default-server":
-            defaults = inherit(defaults, list(_iter_server_options(source, each, 0)))
-        elif index and len(each.args) > index:
-            options = inherit(defaults, list(_iter_server_options(source, each, index + 1)))
-            if unused := select(options, "server backup", "server disabled"):
-                directives += unused
-                if not select(options, "server disabled"):
-                    backups.append(Server.parse(each.args[index], each.derive("server")))
-            else:
-                servers.append(Server.parse(each.args[index], each.derive("server")))
-                directives += options
+    for server, options in _iter_servers(source, section):
+        if unused := select(options, "server backup", "server disabled"):
+            directives += unused
+            if not select(options, "server disabled"):
+                backups.append(server)
+        else:
+            servers.append(server)
+            directives += options
     checks = select(directives, "server check")
     if any(not each.args for each in checks):  # A call has one check, which others do not turn off.
         directives = [
@@ -115,6 +111,28 @@ def _read_servers(
     if not checks:  # Only a check marks the other servers as down.
         return servers, [], directives
     return servers, backups if select(directives, "option allbackups") else backups[:1], directives
+
+
+def _iter_start_names(source: ProxySource, section: Directive) -> Iterator[Server]:
+    """Yield the servers without a resolver, whose first address can come only from a lookup."""
+    for server, options in _iter_servers(source, section):
+        methods = {x for each in select(options, "server init-addr") for x in each.value.split(",")}
+        if methods <= {"last", "libc"} and not select(options, "server resolvers"):
+            yield server
+
+
+def _iter_servers(
+    source: ProxySource, section: Directive
+) -> Iterator[tuple[Server, list[Directive]]]:
+    """Yield each server of a section with its options, including those of `default-server`."""
+    defaults: list[Directive] = []
+    for each in section.block:
+        index = _ADDRESS_INDEX.get(each.name)
+        if each.name == "default-server":
+            defaults = inherit(defaults, list(_iter_server_options(source, each, 0)))
+        elif index and len(each.args) > index:
+            options = inherit(defaults, list(_iter_server_options(source, each, index + 1)))
+            yield Server.parse(each.args[index], each.derive("server")), options
 
 
 def _iter_server_options(source: ProxySource, line: Directive, start: int) -> Iterator[Directive]:

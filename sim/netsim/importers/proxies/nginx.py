@@ -1,4 +1,8 @@
-"""Reads nginx configuration, with its includes and the official image's templates."""
+"""Reads nginx configuration, with its includes and the official image's templates.
+
+nginx looks up every server at its start, unless the address has a variable or the server has
+`resolve`: see validation/behavior/proxies-exit-without-a-name.sh.
+"""
 
 from __future__ import annotations
 
@@ -20,6 +24,7 @@ from netsim.importers.proxies.source import MAX_BLOCK_DEPTH, ProxySource
 
 _SCOPES = ("http", "stream", "server", "location", "if", "limit_except")
 _PROTOCOLS = ("proxy", "fastcgi", "uwsgi", "scgi", "grpc", "memcached")
+_REQUEST_VARIABLES = ("request_uri", "uri", "args", "is_args", "1", "2")
 _VARIABLE_PATTERN = re.compile(r"\$\{?(\w+)\}?")
 #: A value that a template engine fills in. Its braces would be taken for blocks.
 _PLACEHOLDER_PATTERN = re.compile(r"\{\{[^{}\n]*\}\}")
@@ -34,8 +39,10 @@ def read_nginx(source: ProxySource) -> ProxyConfig:
     reader = _Reader(source, folder)
     reader.visit(list(reader.parse(paths)), [], "")
     if not reader.config.upstreams and not select(reader.config.directives, "listen"):
-        others = [path for path in source.find_other_files() if path not in paths]
-        reader.visit(list(reader.parse(others)), [], "")
+        reader.visit(list(reader.parse(source.find_other_files(paths))), [], "")
+    # A variable can also select a pool, or a server that another directive names.
+    known = {*reader.pools, *(each.host for each in reader.config.start_names)}
+    reader.config.unresolved = [x for x in reader.config.unresolved if x.host not in known]
     return reader.config
 
 
@@ -120,6 +127,8 @@ class _Reader:
         """Record a pool, zone or variable. Return False if the directive defines none."""
         if each.name == "upstream":
             self.pools[each.value.lower()] = each
+            fixed = (x for x in select(each.block, "server") if "resolve" not in x.args[1:])
+            self.config.start_names += (Server.parse(x.value, x) for x in fixed)
         elif each.name in ("limit_req_zone", "limit_conn_zone"):
             self.zones[each.parameters.get("zone", "").partition(":")[0]] = each
         elif each.name == "set" and each.args:
@@ -151,6 +160,11 @@ class _Reader:
                 return [text.replace(match[0], value, 1) for value in values.values()]
         return [text]
 
+    def _has_own_variable(self, address: str) -> bool:
+        """Return whether nginx evaluates a variable of an address. A script fills in the others."""
+        names = _VARIABLE_PATTERN.findall(address)
+        return any(name in self.variables or name in _REQUEST_VARIABLES for name in names)
+
     def _build_upstream(
         self, target: Directive, address: str, scope: Sequence[Directive], path: str
     ) -> Upstream:
@@ -164,17 +178,23 @@ class _Reader:
                 directives.append(each.derive("connection_header", header.lower()))
         server = Server.parse(address, target)
         if (pool := self.pools.get(server.host)) is None:
-            directives += [target.derive("variable_address")] if "$" in target.value else []
-            return Upstream([server], directives, path)
+            if "$" not in target.value:
+                self.config.start_names.append(server)
+                return Upstream([server], directives, path)
+            if not select(scope, "resolver") and self._has_own_variable(target.value):
+                self.config.unresolved.append(server)
+            return Upstream([server], [*directives, target.derive("variable_address")], path)
         # Outside an upstream block, `keepalive_timeout` and the like concern the clients.
         own = [e._replace(name=re.sub("^(?=keepalive_)", "upstream_", e.name)) for e in pool.block]
         directives = inherit(directives, [pool.derive("upstream"), *own])
         servers = []
         backups = []
         for each in select(pool.block, "server"):
-            if "backup" in each.args[1:]:
-                backups += [] if "down" in each.args[1:] else [Server.parse(each.value, each)]
-            elif "down" not in each.args[1:]:
+            if "down" in each.args[1:]:
+                directives.append(each.derive("down_server"))
+            elif "backup" in each.args[1:]:
+                backups.append(Server.parse(each.value, each))
+            else:
                 servers.append(Server.parse(each.value, each))
                 directives += [each.derive(*arg.split("=", 1)) for arg in each.args[1:]]
         return Upstream(servers, directives, path, names=[server.host], backups=backups)

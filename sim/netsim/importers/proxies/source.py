@@ -30,6 +30,7 @@ class ProxySource:
         environment: Each variable, as a directive with one argument.
         has_read_file: Whether a configuration file was found.
         is_complete: Whether all that was found could be parsed.
+        has_guessed_files: Whether a file was taken for the configuration only by its name.
     """
 
     program: str
@@ -38,6 +39,7 @@ class ProxySource:
     environment: Mapping[str, Directive] = field(default_factory=dict)
     has_read_file: bool = False
     is_complete: bool = True
+    has_guessed_files: bool = False
     _includes: int = 0
     _chars: int = 0
 
@@ -53,14 +55,17 @@ class ProxySource:
         found = [path for name in named for path in glob(name) or glob(f"{name}/*.cfg")]
         return found or [path for name in self.table["files"] for path in glob(name)][:1]
 
-    def find_other_files(self) -> list[str]:
+    def find_other_files(self, known: Sequence[str] = ()) -> list[str]:
         """Return files whose names suggest that a script copies them into place at startup."""
         pattern = re.compile(self.table["file_names"])
-        return [
+        paths = [
             path
             for path in dict.fromkeys(self.files.list_paths())
+            if path not in known
             if pattern.search(path) or self._has_source_name(path, pattern)
         ]
+        self.has_guessed_files = bool(paths)
+        return paths
 
     def _has_source_name(self, path: str, pattern: re.Pattern[str]) -> bool:
         sources = (each.source for each in self.files.layers if each.target == path)

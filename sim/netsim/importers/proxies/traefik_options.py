@@ -17,6 +17,8 @@ from netsim.scenario.problems import ScenarioError
 from netsim.scenario.programs import parse_image_version
 from netsim.scenario.yaml_tree import parse_yaml
 
+_FILE_ENDS = ("toml", "yml", "yaml")
+
 
 def read_flags(source: ProxySource) -> list[Directive]:
     """Return the options in Traefik's command."""
@@ -38,6 +40,18 @@ def read_static_options(source: ProxySource) -> list[Directive]:
         if re.match(source.table["environment"], name)
     ]
     return _read_files(source, source.find_main_files()) or read_flags(source) or variables
+
+
+def are_static_options_known(source: ProxySource, image: str) -> bool:
+    """Return False if Traefik may read a file that was not found, in place of its flags."""
+    if source.find_main_files():
+        return source.is_complete
+    if any(each.name == "configfile" for each in read_flags(source)):
+        return False
+    paths = [f"{folder}/traefik.{end}" for folder in ("/etc/traefik", "") for end in _FILE_ENDS]
+    unread = (x for x in source.files.layers if not source.files.repository.is_folder(x.source))
+    is_mounted = any(layer.locate(path) is not None for layer in unread for path in paths)
+    return not is_mounted and re.fullmatch(source.table["official_image"], image) is not None
 
 
 def read_file_provider(source: ProxySource, static: Sequence[Directive]) -> list[Directive]:

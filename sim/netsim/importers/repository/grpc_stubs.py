@@ -21,7 +21,7 @@ _WORD_PATTERN = re.compile(r"v\d+|[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+")
 #: Filler words in a name without separators.
 _AFFIX_PATTERN = re.compile("^(?:api|grpc)(?=....)|(?<=.)(?:services?|svc|server|grpc)$")
 
-Role = Literal["calls", "serves", "declares"]
+Role = Literal["calls", "serves", "declares", "balances"]
 
 
 class StubUse(NamedTuple):
@@ -67,7 +67,7 @@ def find_stub_uses(repository: Repository, *, everywhere: bool) -> list[StubUse]
             continue
         file = reader.read(path)
         if file and not re.search(rules["generated_header"], file.text[:_HEADER_CHARS]):
-            uses += _iter_uses(file, patterns)
+            uses += _iter_uses(file, patterns | {"balances": [rules["round_robin"]]})
     return [each for each in uses if each.name not in rules["common_services"]]
 
 

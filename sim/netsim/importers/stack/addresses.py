@@ -25,8 +25,8 @@ _NETCAT_COMMAND_PATTERN = re.compile(rf"\bnc (?:-\w+ )*({_HOSTNAME_PATTERN}) (\d
 _NUMERIC_ID_AND_HOST_PATTERN = re.compile(
     rf"(?<![\w.:-])\d{{1,2}}:({_HOSTNAME_PATTERN})(?:(?![\w:])|(?=:\d{{4,5}}\b))"
 )
-#: The resolver in front of a gRPC target: `dns:///`, `dns://SERVER/` or `dns:`.
-_GRPC_RESOLVER_PATTERN = re.compile(r"(?<![\w.:/-])(?:dns|passthrough):(?://[\w.:]*/|(?=[a-z]))")
+#: The resolver in front of a gRPC target: `dns:///`, `dns://SERVER/`, `dns:/` or `dns:`.
+_GRPC_RESOLVER_PATTERN = re.compile(r"(?<![\w.:/-])(?:dns|passthrough):(?://[\w.:]*/|/?(?=[a-z]))")
 _KEY_VALUE_ADDRESS_PATTERN = re.compile(
     r"(?:host|hostname|server|data source|addr|address|endpoint|upstream|backend)"
     rf"[\w.-]*\s*[=:]\s*['\"]?({_HOSTNAME_PATTERN})(?::(\d+))?",

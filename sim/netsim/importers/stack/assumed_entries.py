@@ -47,14 +47,12 @@ def list_assumptions(draft: ScenarioDraft) -> list[Assumption]:
 
 
 def _iter_grpc_choices(draft: ScenarioDraft) -> Iterator[tuple[PathTuple, list[object]]]:
-    """Yield whether each call with weak signs uses gRPC, and how each channel uses the tasks."""
+    """Yield whether each call with weak signs uses gRPC."""
     for path, call in _iter_calls(draft):
         if call.grpc_sign == "likely":
             yield (*path, "client"), [call.grpc_client, NO_CLIENT]
         elif call.grpc_sign == "possible" and not call.connection:
             yield (*path, "client"), [NO_CLIENT, call.grpc_client]
-        elif call.grpc_sign and call.client_options:
-            yield (*path, "client_options", "lb_policy"), ["round_robin", "pick_first"]
 
 
 def _iter_calls(draft: ScenarioDraft) -> Iterator[tuple[PathTuple, StackCall]]:

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal
 
@@ -22,6 +22,7 @@ from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
 from netsim.importers.stack.conventions import (
     get_external_kinds,
     get_pattern,
+    get_store_products,
     is_for_operators,
     is_named_like,
     is_one_shot,
@@ -36,7 +37,6 @@ from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import (
     identify_service,
     infer_service_role,
-    read_config_files,
     read_service_options,
 )
 from netsim.importers.stack.proxies import OUTER_TRAEFIK, get_proxy, list_proxies
@@ -46,6 +46,7 @@ from netsim.importers.stack.replica_sets import (
     read_driver_options,
 )
 from netsim.importers.stack.service import StackService
+from netsim.importers.stack.settings import iter_addresses, list_unused_variables
 from netsim.importers.stack.storage import is_cluster_member
 from netsim.scenario.findings import SourceLocation
 from netsim.scenario.programs import DATA_STORE_ROLES, MONITORING_ROLES
@@ -57,11 +58,6 @@ _TELEMETRY_ROLES = ("tracing", "exporter", "shipper", "agent", "docker", "metric
 #: How certain it is that a call uses gRPC.
 GrpcSign = Literal["clear", "likely", "possible"]
 _LOOPBACK_PATTERN = re.compile(r"([\w+]+://([^/@]*@)?)?(localhost|127\.0\.0\.1)([:/]|$)")
-_CLI_OPTION_PATTERN = re.compile(r"--?([A-Za-z][\w.-]*)(?:=(.*))?", re.DOTALL)
-_SHELL_VARIABLE_PATTERN = re.compile(r"\$\{?(\w+)")
-_CONFIG_WRITING_COMMAND_PATTERN = re.compile(
-    r"set-config|config set|\becho\b|\bsed\b|envsubst|\btee\b|printf"
-)
 
 
 @dataclass(frozen=True, slots=True)
@@ -238,16 +234,38 @@ def list_loopback_stores(stack: Stack, service: StackService) -> list[tuple[str,
         return []
     if any(stack.get_external_name("networks", each) == "host" for each in service.networks):
         return []
+    resolver = HostResolver(stack)
+    named = {
+        x
+        for each in iter_addresses(service)
+        for x in resolver.list_services(service.name, each.host)
+    }
     found = []
     for key, node in service.get_mapping_at_path("environment").items():
         # A default in the file yields to the value that the deployment supplies.
         if "$" in node.text or not _LOOPBACK_PATTERN.match(str(node.value)):
             continue
-        for role, kind in get_external_kinds().items():
-            is_store = role in DATA_STORE_ROLES and re.search(kind["pattern"], key, re.IGNORECASE)
-            if is_store and role in map(infer_service_role, stack.services.values()):
-                found.append((key, node, role))
+        stores = list_stores_for_setting(stack, key, str(node.value))
+        if stores and named.isdisjoint(stores) and key not in list_unused_variables(service):
+            found.append((key, node, infer_service_role(stack.services[stores[0]])))
     return found
+
+
+def list_stores_for_setting(stack: Stack, key: str, value: str) -> list[str]:
+    """Return the data stores of a stack that a setting can be meant for, by its name and scheme.
+
+    MEMCACHED_HOST is not meant for Redis, but CACHE_HOST can be.
+    """
+    clues = f"{key} {value.partition('://')[0] if '://' in value else ''}".lower()
+    kinds = get_external_kinds().items()
+    roles = [role for role, kind in kinds if re.search(kind["pattern"], clues)]
+    products = [each for each in get_store_products() if re.search(each["pattern"], clues)]
+    return [
+        name
+        for name, service in stack.services.items()
+        if infer_service_role(service) in set(roles[:1]) & set(DATA_STORE_ROLES)
+        if not products or any(re.search(x["pattern"], service.base_image) for x in products)
+    ]
 
 
 def _merge_calls_to_replica_set(
@@ -288,15 +306,11 @@ def _add_explicit_calls(graph: CallCollector) -> None:
     for name, service in graph.stack.services.items():
         if get_proxy(graph.stack, name).is_complete:
             continue
-        stored = _find_variables_only_written_to_config(service)
-        for key, text, node in iter_settings_that_may_hold_addresses(service):
-            if key in stored:
-                continue
-            for host, port in find_hosts_and_ports_in_setting(text, key):
-                if targets := resolver.list_services(name, host):
-                    evidence = _format_address(key, host, port)
-                    shared = host.lower().rstrip(".") if targets[1:] else None
-                    graph.add(name, targets[0], node, evidence, CONFIDENCE_EXPLICIT, shared)
+        for key, _, node, host, port, port_key in iter_addresses(service):
+            if targets := resolver.list_services(name, host):
+                evidence = _format_address(key, host, None if port_key else port)
+                shared = host.lower().rstrip(".") if targets[1:] else None
+                graph.add(name, targets[0], node, evidence, CONFIDENCE_EXPLICIT, shared)
 
 
 def _format_address(key: str, host: str, port: int | None) -> str:
@@ -349,49 +363,6 @@ def _add_calls_to_unused_data_stores(graph: CallCollector) -> None:
         if len(apps) == 1 and product not in graph.list_called_products(apps[0]):
             evidence = f"{apps[0]} is the only backend that can reach {store}"
             graph.add(apps[0], store, service.location, evidence)
-
-
-def _find_variables_only_written_to_config(service: StackService) -> set[str]:
-    """Return the environment variables that a startup script only writes to a config file.
-
-    An address in such a variable does not show that the service itself calls that address.
-    """
-    written = set[str]()
-    used = set[str]()
-    for line in re.split(r"[;\n]|&&", service.command_text):
-        names = written if _CONFIG_WRITING_COMMAND_PATTERN.search(line) else used
-        names.update(_SHELL_VARIABLE_PATTERN.findall(line))
-    if written and not used:
-        return written | set(service.get_mapping_at_path("environment"))
-    return written - used
-
-
-def iter_settings_that_may_hold_addresses(
-    service: StackService,
-) -> Iterator[tuple[str, str, YamlNode]]:
-    """Yield the key, text and YAML node of each service setting that could name another host.
-
-    These are environment variables, command arguments and the lines of mounted configuration files.
-    The key is the name of the variable or option, or empty if there is none.
-    """
-    for key, node in service.get_mapping_at_path("environment").items():
-        if isinstance(node.value, str):
-            yield key, node.value, node
-    for word in ("entrypoint", "command"):
-        before = ""
-        for node in service.get_scalars_at_path(word):
-            text = str(node.value)
-            option = _CLI_OPTION_PATTERN.fullmatch(text)
-            if option is not None and option[2] is not None:
-                yield option[1], option[2], node
-            elif option is None:
-                yield before, text, node
-            before = option[1] if option is not None and option[2] is None else ""
-    for path, text in read_config_files(service):
-        for number, line in enumerate(text.splitlines(), 1):
-            if not line.lstrip().startswith(("#", "//", ";")):
-                key, _, value = line.partition("=")
-                yield (key.strip() if value else ""), line, YamlNode(path, number, 1, line)
 
 
 def _add_upstream_calls(graph: CallCollector) -> None:
@@ -505,9 +476,9 @@ def _add_calls_from_variable_names(
     if graph.roles[service.name] not in ("app", "worker"):
         return
     used = graph.list_called_products(service.name)
-    stored = _find_variables_only_written_to_config(service)
+    unused = list_unused_variables(service)
     for key, node in service.get_mapping_at_path("environment").items():
-        if key in stored:
+        if key in unused:
             continue
         product = key.lower().partition("_")[0]
         candidates = () if product in used else stores_by_product.get(product, ())

@@ -45,6 +45,11 @@ def find_data_directory(image: str) -> dict[str, Any] | None:
     return next((each for each in entries if each["since"] <= major), None)
 
 
+def get_store_products() -> list[dict[str, Any]]:
+    """Return how each family of data stores is recognized, and the port of its images."""
+    return list(_load_conventions()["store_products"])
+
+
 def get_external_kinds() -> dict[str, dict[str, Any]]:
     """Return how each kind of external service is recognized, and what is assumed about it."""
     return dict(_load_conventions()["external"])

@@ -111,14 +111,26 @@ def _is_turned_off(stack: Stack, call: StackCall, calls: Sequence[StackCall]) ->
     """Return whether `replicas: 0` of the callee shows that a call is not made.
 
     A call that a setting names is still made, and fails. But that is also how a file turns off a
-    local database, or one of the sites that a proxy discovers.
+    local or second database, or one of the sites that a proxy discovers.
     """
     if stack.services[call.to].has_tasks:
         return False
     caller = stack.services[call.source]
     if is_discovering_proxy(caller):
         return any(stack.services[x.to].has_tasks for x in calls if x.source == call.source)
-    return call.confidence != CONFIDENCE_EXPLICIT and infer_service_role(caller) != "proxy"
+    if infer_service_role(caller) == "proxy":
+        return False
+    is_guessed = call.confidence != CONFIDENCE_EXPLICIT
+    return is_guessed or has_other_store(stack, calls, call.source, call.to)
+
+
+def has_other_store(stack: Stack, calls: Sequence[StackCall], caller: str, store: str) -> bool:
+    """Return whether a caller also names a running data store with the role of this one."""
+    role = infer_service_role(stack.services[store])
+    named = (x.to for x in calls if (x.source, x.confidence) == (caller, CONFIDENCE_EXPLICIT))
+    others = (stack.services[name] for name in named if name != store)
+    has_other = any(each.has_tasks and infer_service_role(each) == role for each in others)
+    return has_other and role in DATA_STORE_ROLES
 
 
 def list_split_targets(stack: Stack, tree: CallTree) -> dict[str, tuple[str, ...]]:

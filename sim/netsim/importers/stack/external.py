@@ -10,7 +10,6 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting, is_address_name
-from netsim.importers.stack.call_graph import iter_settings_that_may_hold_addresses
 from netsim.importers.stack.conventions import find_router, get_external_kinds, get_pattern
 from netsim.importers.stack.env_templates import iter_template_variables
 from netsim.importers.stack.host_names import (
@@ -19,6 +18,7 @@ from netsim.importers.stack.host_names import (
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import infer_service_role
 from netsim.importers.stack.service import StackPort, StackService
+from netsim.importers.stack.settings import iter_settings_that_may_hold_addresses
 from netsim.scenario.yaml_tree import YamlNode
 
 _URL_START_PATTERN = re.compile(r"[\w+:]+://(api\.)?|(host|server)=", re.IGNORECASE)

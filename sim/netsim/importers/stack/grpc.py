@@ -11,6 +11,9 @@ A clear or likely call gets the client. All but a clear one are assumptions. A p
 configuration was read keeps its own connections, and a URL for HTTP needs the word or the
 port. A gRPC server is also called by the applications that have it in `depends_on`. One without
 any caller is called by the only application or gateway that users can reach.
+
+A channel has the libraries' default policy, `pick_first`. It gets `round_robin` only if the
+caller's source code or settings name that, and its target gives it the addresses of all tasks.
 """
 
 from __future__ import annotations
@@ -28,7 +31,6 @@ from netsim.importers.stack.call_graph import (
     CONFIDENCE_INFERRED,
     GrpcSign,
     StackCall,
-    iter_settings_that_may_hold_addresses,
 )
 from netsim.importers.stack.conventions import (
     get_grpc_conventions,
@@ -43,14 +45,18 @@ from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import identify_service, infer_service_role
 from netsim.importers.stack.proxies import get_proxy
 from netsim.importers.stack.service import StackService
+from netsim.importers.stack.settings import find_port_key, iter_settings_that_may_hold_addresses
 from netsim.scenario.programs import list_program_and_ancestors
 
 #: gRPC-Web and a gateway to gRPC take ordinary HTTP requests.
 _WORD_PATTERN = re.compile(r"grpc(?![-_.]?(?:web|gateway|gw))", re.IGNORECASE)
-_TARGET_PATTERN = re.compile(r"(?<![\w.+-])(?:grpcs?|dns|passthrough|xds|static):(?://|(?=[a-z]))")
+_TARGET_PATTERN = re.compile(r"(?<![\w.+-])(?:grpcs?|dns|passthrough|xds|static):(?:/|(?=[a-z]))")
 _PROBE_PATTERN = re.compile(r"grpc[-_]health[-_]probe|grpcurl|grpc_cli")
 _OWN_PORT_PATTERN = re.compile(r"(?:(?:\w+://)?(?:0\.0\.0\.0|\[::\]|\*|\+)?:)?(\d{2,5})")
-_HOST_SUFFIX_PATTERN = re.compile(r"(?i)HOST(?:NAME)?$")
+#: A policy in a setting, or a target of grpc-spring, whose default policy this is.
+_ROUND_ROBIN_PATTERN = re.compile(r"(?i)round[-_]?robin|^grpc[._]client[._]\S+[._]address=")
+#: These targets give a channel one address: Go's `passthrough`, and a URL in .NET.
+_SINGLE_ADDRESS_PATTERN = re.compile(r"\b(?:passthrough|https?):")
 _SIGNS_STRONGEST_FIRST: tuple[GrpcSign, ...] = ("clear", "likely", "possible")
 #: The calls so far, by caller and callee.
 _Calls = dict[tuple[str, str], StackCall]
@@ -114,7 +120,8 @@ def mark_grpc_calls(stack: Stack, calls: Sequence[StackCall]) -> list[StackCall]
         ]
         signs += stubs.get(pair, ())
         sign = next((each for each in _SIGNS_STRONGEST_FIRST if each in signs), None)
-        marked.append(_mark(stack, call, addresses, sign) if sign else call)
+        balances = call.source in source.balancing
+        marked.append(_mark(stack, call, addresses, sign, balances=balances) if sign else call)
     return marked
 
 
@@ -189,16 +196,21 @@ def _list_running(stack: Stack) -> dict[str, StackService]:
     return {name: x for name, x in stack.services.items() if x.has_tasks and not is_one_shot(x)}
 
 
-def _mark(stack: Stack, call: StackCall, addresses: list[_Address], sign: GrpcSign) -> StackCall:
+def _mark(
+    stack: Stack, call: StackCall, addresses: list[_Address], sign: GrpcSign, *, balances: bool
+) -> StackCall:
+    """Return a call with its client. `balances` says that the caller's code names `round_robin`."""
     callee = stack.services[call.to]
     call = replace(call, grpc_sign=sign, grpc_client=_choose_client(stack.services[call.source]))
     if sign == "possible":
         return call
     is_tasks = any(each.host.startswith("tasks.") for each in addresses) and not call.shared_name
     call = replace(call, client=call.grpc_client, is_tasks=is_tasks)
-    # All addresses are of use only to a channel that balances over them.
-    gets_all = is_tasks or callee.get_text_at_path("deploy", "endpoint_mode") == "dnsrr"
-    if sign == "clear" and gets_all:
+    has_many = is_tasks or callee.get_text_at_path("deploy", "endpoint_mode") == "dnsrr"
+    gets_one = any(_SINGLE_ADDRESS_PATTERN.search(each.text) for each in addresses)
+    settings = (f"{key}={text}" for key, text in _iter_settings(stack.services[call.source]))
+    is_set = balances or any(map(_ROUND_ROBIN_PATTERN.search, settings))
+    if sign == "clear" and has_many and is_set and not gets_one:
         return replace(call, client_options={"lb_policy": "round_robin"})
     return call
 
@@ -230,9 +242,7 @@ def _iter_addresses(resolver: HostResolver, call: StackCall) -> Iterator[_Addres
         for host, port in find_hosts_and_ports_in_setting(text, key):
             if call.to not in resolver.list_services(call.source, host):
                 continue
-            stem = _HOST_SUFFIX_PATTERN.sub("", key)
-            names = (f"{stem}{end}" for end in ("GRPC_PORT", "PORT", "port") if stem != key)
-            port_key = next((x for x in names if settings.get(x, "").isdecimal()), None)
+            port_key = find_port_key(key, settings)
             if port is None and port_key:
                 yield _Address(f"{key} {port_key}", text, host, int(settings[port_key]))
             else:

@@ -32,10 +32,17 @@ class SourceCall(NamedTuple):
 
 
 class GrpcSource(NamedTuple):
-    """What the source code shows: the services that implement gRPC, and the calls to them."""
+    """What the source code shows.
+
+    Attributes:
+        servers: The services that implement gRPC.
+        calls: The calls to them.
+        balancing: The services whose code, or a library that all share, names `round_robin`.
+    """
 
     servers: frozenset[str]
     calls: Sequence[SourceCall]
+    balancing: frozenset[str] = frozenset()
 
 
 def read_grpc_source(stack: Stack) -> GrpcSource:
@@ -58,13 +65,16 @@ def read_grpc_source(stack: Stack) -> GrpcSource:
         (use.name, name) for use in uses if use.role == "serves" for name in owners.find(use)
     )
     servers = frozenset(name for names in served.values() for name in names)
-    return GrpcSource(servers, list(_iter_calls(uses, owners, served)))
+    everyone = [each.name for each in apps]
+    policies = (use for use in uses if use.role == "balances")
+    balancing = frozenset(name for use in policies for name in owners.find(use) or everyone)
+    return GrpcSource(servers, list(_iter_calls(uses, owners, served)), balancing)
 
 
 def _iter_calls(
     uses: Sequence[StubUse], owners: _Owners, served: Mapping[str, Sequence[str]]
 ) -> Iterator[SourceCall]:
-    known = {use.name for use in uses if use.role != "calls"}
+    known = {use.name for use in uses if use.role in ("serves", "declares")}
     for use in uses:
         if use.role != "calls" or use.name not in known:
             continue

@@ -12,10 +12,13 @@ from netsim.scenario.yaml_tree import YamlEntry
 
 
 def map_aliases_to_services(stack: Stack) -> dict[str, str]:
-    """Map every lowercase service name, alias and hostname to the name of its service."""
+    """Map every lowercase service name, alias and hostname to the name of its service.
+
+    Swarm ignores `container_name`.
+    """
     owners: dict[str, str] = {}
     for name, service in stack.services.items():
-        names = [service.get_text_at_path("container_name"), service.get_text_at_path("hostname")]
+        names = [service.get_text_at_path("hostname")]
         for network in service.networks.values():
             names += _list_aliases(network)
         for one in names:
@@ -26,10 +29,15 @@ def map_aliases_to_services(stack: Stack) -> dict[str, str]:
 
 def list_dns_names(stack: Stack) -> set[str]:
     """Return the names and network aliases of all services."""
+    return {*stack.services, *list_aliases(stack)}
+
+
+def list_aliases(stack: Stack) -> set[str]:
+    """Return the network aliases of all services."""
     attachments = (
         each for service in stack.services.values() for each in service.networks.values()
     )
-    return {*stack.services, *(alias for each in attachments for alias in _list_aliases(each))}
+    return {alias for each in attachments for alias in _list_aliases(each)}
 
 
 def _list_aliases(network: YamlEntry) -> list[str]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import re
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
@@ -11,7 +10,6 @@ from netsim.core.grouping import group_by_key
 from netsim.core.harm_levels import HarmLevel
 from netsim.core.messages import message
 from netsim.importers.stack.call_graph import (
-    CONFIDENCE_EXPLICIT,
     StackCall,
     infer_calls,
     list_loopback_stores,
@@ -52,20 +50,25 @@ from netsim.importers.stack.lint_storage import (
 )
 from netsim.importers.stack.lint_traefik import (
     find_ambiguous_traefik_networks,
+    find_lost_traefik_routes,
     find_unseen_traefik_labels,
+    list_traefiks_using,
 )
 from netsim.importers.stack.loader import Stack
+from netsim.importers.stack.lost_calls import (
+    find_calls_to_closed_ports,
+    find_unknown_hosts,
+    find_unreachable_callees,
+)
 from netsim.importers.stack.not_modeled import find_unmodeled_settings
 from netsim.importers.stack.programs import (
     identify_service,
     infer_service_role,
-    read_config_files,
 )
-from netsim.importers.stack.proxies import list_proxies
 from netsim.importers.stack.replica_sets import list_replica_sets
-from netsim.importers.stack.request_path import find_auxiliary_services
 from netsim.importers.stack.routing_labels import (
     has_default_network,
+    has_file_provider,
     has_only_docker_provider,
 )
 from netsim.importers.stack.service import (
@@ -86,7 +89,6 @@ from netsim.scenario.findings import (
     make_finding,
 )
 from netsim.scenario.ignore_rules import IgnoreRule, drop_ignored_findings
-from netsim.scenario.programs import DATA_STORE_ROLES, MONITORING_ROLES
 
 FINDINGS_SOLVED_BY_REPLICATION = (
     "single-replica",
@@ -176,7 +178,13 @@ def _collect_findings_of_several_stacks(
             collected.append(each.model_copy(update={"subjects": tuple(names)}))
     between = [each for each in calls if stack.origins[each.source] is not stack.origins[each.to]]
     collected += drop_ignored_findings(_find_external_resources(stack), stack.ignore_rules)
-    return [*collected, *_find_unreachable_callees(stack, between)]
+    routes = (x for x in find_lost_traefik_routes(stack) if _spans_stacks(stack, x.subjects))
+    lost = [*find_unreachable_callees(stack, between), *find_calls_to_closed_ports(stack, between)]
+    return [*collected, *drop_ignored_findings([*lost, *routes], stack.ignore_rules)]
+
+
+def _spans_stacks(stack: Stack, names: Sequence[str]) -> bool:
+    return any(stack.origins[name] is not stack.origins[names[0]] for name in names)
 
 
 def lint_stack(stack: Stack, calls: Sequence[StackCall]) -> list[Finding]:
@@ -211,13 +219,16 @@ def lint_stack(stack: Stack, calls: Sequence[StackCall]) -> list[Finding]:
             each.with_effect("none") if set(each.subjects) <= set(idle) else each
             for each in _find_unmet_constraints(stack)
         ),
-        *_find_unreachable_callees(stack, calls),
-        *find_services_without_replicas(stack, calls),
+        *find_unreachable_callees(stack, calls),
+        *find_unknown_hosts(stack, calls),
+        *find_calls_to_closed_ports(stack, calls),
+        *find_services_without_replicas(stack, calls, tree),
         *find_databases_without_volumes(stack),
         *find_replicas_with_conflicting_data(stack),
         *find_data_on_node_local_disks(stack),
         *find_overlapping_updates(stack),
         *find_unseen_traefik_labels(stack),
+        *find_lost_traefik_routes(stack),
         *find_shared_local_volumes(stack),
         *find_ambiguous_traefik_networks(stack),
         *find_slow_starts_without_start_period(stack),
@@ -317,56 +328,6 @@ def _find_unmet_constraints(stack: Stack) -> Iterator[Finding]:
         yield make_finding("missing-node-label", nodes[0], detail, fix if is_node_label else None)
 
 
-def _find_unreachable_callees(stack: Stack, calls: Sequence[StackCall]) -> Iterator[Finding]:
-    for call in calls:
-        is_explicit = call.confidence == CONFIDENCE_EXPLICIT
-        if not is_explicit or stack.list_shared_networks(call.source, call.to):
-            continue
-        if not _may_be_for_browsers(stack, call):
-            detail = message("stack.no_common_network", caller=call.source, callee=call.to)
-            networks = list(stack.services[call.to].networks)
-            fix = message("stack_fix.attach_network", service=call.source, networks=networks)
-            finding = make_finding("no-common-network", (call.file, call.line), detail, fix)
-            yield finding.with_effect(_rate_lost_call(stack, calls, call))
-
-
-def _rate_lost_call(stack: Stack, calls: Sequence[StackCall], call: StackCall) -> VerdictEffect:
-    """Return how certain it is that requests fail without a call.
-
-    Services often share one list of variables, so an address alone does not prove a call. That of a
-    database does if no other service can reach the database.
-    """
-    is_awaited = call.kind != "background" and stack.services[call.to].has_tasks
-    if not is_awaited or call.to in find_auxiliary_services(stack, calls):
-        return "none"
-    is_only_user = not any(
-        each.to == call.to and each.kind != "background"
-        for each in calls
-        if stack.list_shared_networks(each.source, each.to)
-    )
-    is_database = infer_service_role(stack.services[call.to]) == "database"
-    is_certain = call.source in list_proxies(stack) or (is_database and is_only_user)
-    return "fails" if is_certain else "prevents_pass"
-
-
-def _may_be_for_browsers(stack: Stack, call: StackCall) -> bool:
-    """Return whether a call is only a website's URL in a file whose meaning netsim does not know.
-
-    The program may just pass it on, as in a redirect.
-    """
-    is_backend = infer_service_role(stack.services[call.to]) in (
-        *DATA_STORE_ROLES,
-        *MONITORING_ROLES,
-    )
-    if is_backend or call.source in list_proxies(stack):
-        return False
-    for path, text in read_config_files(stack.services[call.source]):
-        line = "".join(text.splitlines()[call.line - 1 : call.line])
-        if path == call.file and re.search(r"https?://", line):
-            return True
-    return False
-
-
 def _find_dns_loops(stack: Stack) -> Iterator[Finding]:
     """Find services that name Docker's resolver as the server to which it forwards."""
     for service in stack.list_services_to_check("dns-loop"):
@@ -421,7 +382,13 @@ def _find_swarm_api_clients_on_workers(stack: Stack) -> Iterator[Finding]:
         if not is_kept_on_managers(service) and not find_pinning_constraint(service):
             detail = message("stack.socket_on_worker", service=name)
             fix = message("stack_fix.manager_constraint")
-            yield make_finding("swarm-api-on-worker", socket.node, detail, fix)
+            finding = make_finding("swarm-api-on-worker", socket.node, detail, fix)
+            if proxies := list_traefiks_using(stack, service):
+                subjects = tuple(dict.fromkeys([name, *(each.name for each in proxies)]))
+                finding = finding.model_copy(update={"subjects": subjects})
+            has_files = any(map(has_file_provider, proxies))
+            effect: VerdictEffect = "prevents_pass" if has_files else "fails"
+            yield finding.with_effect(effect if proxies else "none")
 
 
 def _find_external_resources(stack: Stack) -> Iterator[Finding]:

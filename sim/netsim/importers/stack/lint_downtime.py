@@ -14,6 +14,7 @@ from netsim.importers.stack.conventions import (
     is_singleton,
     list_web_ports,
 )
+from netsim.importers.stack.entry_points import CallTree, has_other_store
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.needs import NeedFinder
 from netsim.importers.stack.programs import (
@@ -251,7 +252,9 @@ def find_single_replica_services(stack: Stack) -> Iterator[Finding]:
     yield make_finding("single-replica", single_replica[0].location, detail, fix)
 
 
-def find_services_without_replicas(stack: Stack, calls: Sequence[StackCall]) -> Iterator[Finding]:
+def find_services_without_replicas(
+    stack: Stack, calls: Sequence[StackCall], tree: CallTree
+) -> Iterator[Finding]:
     """Find the sites and the data stores of applications that have `replicas: 0`."""
     for name, service in stack.services.items():
         if service.has_tasks:
@@ -267,8 +270,13 @@ def find_services_without_replicas(stack: Stack, calls: Sequence[StackCall]) -> 
         if callers and role in DATA_STORE_ROLES:
             detail = message("scenario.no_replicas", services=callers, callee=name)
             finding = make_finding("no-replicas", place, detail)
-            yield finding if role == "database" else finding.with_effect("prevents_pass")
+            is_only = role == "database" and not any(
+                has_other_store(stack, calls, x, name) for x in callers
+            )
+            yield finding if is_only else finding.with_effect("prevents_pass")
         elif role in ("app", "proxy") and list_web_ports(service):
-            # It may be turned off on purpose. Requests that are sent to it fail in the runs.
             detail = message("scenario.nothing_serves", service=name)
-            yield make_finding("no-replicas", place, detail).with_effect("none")
+            finding = make_finding("no-replicas", place, detail)
+            # Next to a running site, it may be turned off on purpose.
+            is_entry_point = any(each.service == name for each in tree.entry_points)
+            yield finding if is_entry_point else finding.with_effect("none")

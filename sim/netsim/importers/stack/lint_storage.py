@@ -54,6 +54,11 @@ from netsim.scenario.safety import get_old_task_wait_ps
 DOCKER_SOCKET_PATH = "/var/run/docker.sock"
 #: Options with which a program joins a cluster, such as Consul's `-retry-join`.
 _JOIN_OPTION_PATTERN = re.compile(r"(?<!\S)--?(retry-join|join|seeds|initial-cluster)(?![\w-])")
+#: A variable that makes each task a standby, as in Bitnami's images.
+_STANDBY_VARIABLE_PATTERN = re.compile(
+    r"(?i)\w*_(REPLICATION|REPLICA_SET)_MODE=(slave|replica|secondary|standby|arbiter)"
+    r"|\w*(_(MASTER|PRIMARY)_HOST|REPLICATE_FROM)=.+"
+)
 #: Names of variables that list the members of a cluster.
 _CLUSTER_MEMBERS_VARIABLE_PATTERN = re.compile(
     r"HOSTS|SEED|JOIN|PEER|NODES|CLUSTER|DISCOVERY|MEMBER|SERVERS|VOTERS|MASTER|PRIMARY|REPLICA",
@@ -290,6 +295,9 @@ def _has_clustered_replicas(stack: Stack, service: StackService) -> bool:
     if "primary" in read_service_options(service).values:
         return True
     if _JOIN_OPTION_PATTERN.search(service.command_text):
+        return True
+    variables = (f"{key}={' '.join(each.words)}" for key, each in service.variables.items())
+    if any(map(_STANDBY_VARIABLE_PATTERN.fullmatch, variables)):
         return True
     shared = {
         (key, str(node.value))

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from typing import get_args
 
 from netsim.core.harm_levels import HarmLevel
 from netsim.core.messages import message
+from netsim.importers.proxies.config import Directive
+from netsim.importers.stack.addresses import find_hosts_and_ports_in_setting
+from netsim.importers.stack.host_names import HostResolver
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import identify_service, infer_service_role
 from netsim.importers.stack.routing_labels import (
@@ -15,6 +18,8 @@ from netsim.importers.stack.routing_labels import (
     has_default_network,
     has_file_provider,
     has_only_docker_provider,
+    list_providers,
+    read_known_options,
 )
 from netsim.importers.stack.service import (
     StackService,
@@ -70,6 +75,87 @@ def _describe_docker_provider(stack: Stack, traefik: StackService) -> Finding:
     effects = [_rate_lost_route(stack, stack.services[name]) for name in routed]
     worst = min(effects, key=get_args(VerdictEffect).index)
     return finding.with_harm(HarmLevel.CANNOT_SERVE).with_effect(worst)
+
+
+def find_lost_traefik_routes(stack: Stack) -> Iterator[Finding]:
+    """Find the routers under `deploy.labels` that the stack's only Traefik does not serve.
+
+    A run fails if Traefik is left without any route. Otherwise it is a guess that users need one.
+    """
+    running = [each for each in stack.services.values() if each.has_tasks]
+    proxies = [each for each in running if identify_service(each).product == "traefik"]
+    options = read_known_options(proxies[0]) if len(proxies) == 1 else None
+    if options is None or has_only_docker_provider(proxies[0]):
+        return
+    (traefik,) = proxies
+    causes = {
+        each.name: _explain_lost_route(stack, traefik, options, each)
+        for each in running
+        if each is not traefik and _has_router(each.get_mapping_at_path("deploy", "labels"))
+    }
+    has_route = not all(causes.values())
+    for name, cause in causes.items():
+        if cause is None or (cause == "disabled" and has_route):
+            continue
+        service = stack.services[name]
+        detail = message("stack.lost_route", service=name, proxy=traefik.name, cause=cause)
+        fix = message("stack_fix.restore_route", proxy=traefik.name, cause=cause)
+        place = service.get_yaml_node_at_path("deploy", "labels") or service.location
+        finding = make_finding("traefik-route", place, detail, fix)
+        finding = finding.with_effect(_rate_lost_route(stack, service))
+        finding = finding.with_effect("prevents_pass") if has_route else finding
+        yield finding.model_copy(update={"subjects": (name, traefik.name)})
+
+
+def _explain_lost_route(
+    stack: Stack, traefik: StackService, options: Sequence[Directive], service: StackService
+) -> str | None:
+    """Return why a Traefik with these static options does not serve a service's routers."""
+    labels = {
+        key.lower(): str(node.value).lower()
+        for key, node in service.get_mapping_at_path("deploy", "labels").items()
+    }
+    if not stack.list_shared_networks(traefik.name, service.name):
+        # The Traefik of another stack can reach it on an external network.
+        is_shared = any(stack.is_external("networks", each) for each in service.networks)
+        return None if is_shared else "network"
+    if "swarm" not in list_providers(options):
+        return "provider"
+    has_socket = any(re.search(r"docker\.sock|docker_engine", x.target) for x in traefik.mounts)
+    if not (has_socket or _list_endpoints(options) or "DOCKER_HOST" in traefik.variables):
+        return "socket"
+    is_hidden = any(
+        x.name.endswith(".exposedbydefault") and x.value.lower() == "false" for x in options
+    )
+    if labels.get("traefik.enable") == "false":
+        return "disabled"
+    if is_hidden and "traefik.enable" not in labels:
+        return "enable"
+    if not any(re.fullmatch(r"traefik\.(.*\.)?(port|server\.url)", key) for key in labels):
+        return "port"
+    wanted = [text for key, text in labels.items() if re.search(r"routers\..*\.entrypoints$", key)]
+    known = {x.name.split(".")[1] for x in options if x.name.startswith("entrypoints.")}
+    names = {name.strip() for text in wanted for name in text.split(",")}
+    is_complete = len(wanted) >= sum(key.endswith(".rule") for key in labels) and all(names)
+    return "entry_point" if known and is_complete and names.isdisjoint(known) else None
+
+
+def _list_endpoints(options: Sequence[Directive]) -> list[str]:
+    return [x.value for x in options if re.search(r"(docker|swarm)\.endpoint$", x.name)]
+
+
+def list_traefiks_using(stack: Stack, service: StackService) -> list[StackService]:
+    """Return the Traefiks that get their routes through the Docker socket of a service."""
+    resolver = HostResolver(stack)
+    found = []
+    for traefik in stack.services.values():
+        options = read_known_options(traefik) or []
+        remote = [each for each in _list_endpoints(options) if not each.startswith("unix:")]
+        hosts = [host for text in remote for host, _ in find_hosts_and_ports_in_setting(text)]
+        owners = [resolver.find_service(traefik.name, host) for host in hosts] or [traefik.name]
+        if "swarm" in list_providers(options) and service.name in owners:
+            found.append(traefik)
+    return found
 
 
 def _has_router(labels: Collection[str]) -> bool:

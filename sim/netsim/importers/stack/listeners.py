@@ -28,7 +28,6 @@ _PATTERN_BY_SETTING = {
     "port": r"([1-9]\d{0,4})",
     "other": "(?!)()",
 }
-_SCRIPT_PATTERN = re.compile(r"\b(?:ba|a|da)?sh\b|entrypoint")
 
 
 class Listener(NamedTuple):
@@ -85,14 +84,6 @@ def _has_missing_env_file(stack: Stack, service: StackService) -> bool:
 def _list_proxy_listeners(
     stack: Stack, service: StackService, addresses: list[Directive]
 ) -> list[Listener]:
-    built = service.built_image
-    words = [str(node.value) for node in service.arguments]
-    if built and not words:
-        settings = (built.settings.get(key) for key in ("ENTRYPOINT", "CMD"))
-        words = [word for each in settings if each for word in each.words]
-    # A script or a build step can rewrite the configuration.
-    if _SCRIPT_PATTERN.search(" ".join(words[:1])) or (built and built.edits):
-        return []
     if _has_missing_env_file(stack, service):
         return []
     listeners = []

@@ -1,6 +1,7 @@
 """Reads from a service's commands which other services its start and its health check need.
 
 `data/needs.yaml` lists the commands. One counts only if its failure ends the script or is retried.
+A proxy also needs each service whose name it looks up at its start.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ from netsim.importers.stack.conventions import is_one_shot
 from netsim.importers.stack.host_names import HostResolver
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import identify_service
-from netsim.importers.stack.proxies import list_proxies
+from netsim.importers.stack.proxies import get_proxy, list_proxies
 from netsim.importers.stack.replica_sets import list_replica_sets
 from netsim.importers.stack.service import StackService
 
@@ -74,6 +75,7 @@ class NeedFinder:
     def find_start_needs(self, service: StackService) -> StartNeeds | None:
         """Return what a service's entrypoint and command need, or None if they show nothing."""
         needs = [*self._iter_needs(service, service.first_process), *self._iter_lookups(service)]
+        needs += self._iter_proxy_names(service)
         if not needs:
             return None
         first = {each.service: each.on_failure for each in reversed(needs)}
@@ -97,6 +99,17 @@ class NeedFinder:
             if self._can_be_needed(service, call.to) and (is_registry or not is_optional):
                 on_failure = OnFailure(exits=not is_registry, retries=is_registry)
                 yield Need(call.to, on_failure, (call.file, call.line))
+
+    def _iter_proxy_names(self, service: StackService) -> Iterator[Need]:
+        """Yield the services that a proxy looks up at its start, also those without replicas."""
+        for server in get_proxy(self.stack, service.name).start_names:
+            contacted = self._resolver.map_contacted_services(service.name, [server.host])
+            for name in contacted.keys() - {service.name}:
+                is_lasting = not is_one_shot(self.stack.services[name])
+                if is_lasting and self.stack.list_shared_networks(service.name, name):
+                    yield Need(
+                        name, OnFailure(exits=True, retries=False), server.directive.location
+                    )
 
     def list_check_needs(self, service: StackService) -> tuple[str, ...]:
         """Return the other services without which a service's health check fails."""

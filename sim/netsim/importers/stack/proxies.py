@@ -62,6 +62,7 @@ _WEIGHT_NAMES = (
     "loadbalancer.server.weight",
     "loadbalancer.servers.weight",
 )
+_SCRIPT_PATTERN = re.compile(r"\b(?:ba|a|da)?sh\b|entrypoint")
 _LOCAL_HOSTS = ("localhost", "127.0.0.1", "0.0.0.0", "unix")
 #: In a damaged file, any word can be in the place of a directive's name, even a password.
 _SHOWN_NAME_PATTERN = re.compile(r"[a-z_. ()-]{1,80}(?:\d[a-z_]*)?")
@@ -96,6 +97,9 @@ class StackProxy:
         depends_on_release: Whether its calls differ between the releases that its tag allows.
         local_servers: The upstream servers at a TCP port of the loopback address.
         service_by_alias: The service behind each name that its log can have for an upstream.
+        unknown_servers: The upstream servers that are no service of the stack.
+        start_names: The servers without whose address it exits at its start.
+        is_certain: Whether it runs with just the configuration that was read.
         log_filters: The setting that keeps some requests out of its access log, by log format.
     """
 
@@ -109,6 +113,9 @@ class StackProxy:
     depends_on_release: bool = False
     local_servers: list[Server] = field(default_factory=list)
     service_by_alias: dict[str, str] = field(default_factory=dict)
+    unknown_servers: list[Server] = field(default_factory=list)
+    start_names: list[Server] = field(default_factory=list)
+    is_certain: bool = False
     log_filters: dict[str, Directive] = field(default_factory=dict)
 
     def reject(self, location: SourceLocation, detail: Message, fix: Message) -> None:
@@ -176,8 +183,13 @@ def _read_proxy(
         detail = message("stack.rejected_value", service=service.name, setting=each.name)
         proxy.reject(each.location, detail, message("stack_fix.plain_value"))
     has_all_files = not (missing_files or _has_missing_include(config))
-    if has_all_files:
+    proxy.start_names = config.start_names
+    proxy.is_certain = not (source.has_guessed_files or _may_rewrite_configuration(service))
+    if has_all_files and proxy.is_certain:
         proxy.addresses = list_addresses(source, config, service.base_image)
+        # The main file of the official image has no resolver.
+        if source.is_complete and service.base_image.startswith("nginx"):
+            proxy.findings += _report_unresolved_servers(service.name, proxy, config.unresolved)
     serves_files = select(config.directives, "root", "alias", "try_files", "file_server")
     if identify_service(service).name == "static" or (serves_files and not config.upstreams):
         proxy.is_complete = source.is_complete and has_all_files
@@ -188,6 +200,28 @@ def _read_proxy(
         if not missing_files:
             _check_traefik_startup(service, source, proxy)
     return proxy
+
+
+def _may_rewrite_configuration(service: StackService) -> bool:
+    """Return whether a script or a build step can change the files that were read."""
+    built = service.built_image
+    words = [str(node.value) for node in service.arguments]
+    if built and not words:
+        settings = (built.settings.get(key) for key in ("ENTRYPOINT", "CMD"))
+        words = [word for each in settings if each for word in each.words]
+    return bool(_SCRIPT_PATTERN.search(" ".join(words[:1])) or (built and built.edits))
+
+
+def _report_unresolved_servers(
+    name: str, proxy: StackProxy, servers: Sequence[Server]
+) -> Iterator[Finding]:
+    """Report the first service to which nginx sends a route's requests without a resolver."""
+    called = {each for call in proxy.calls for each in call.servers.values()}
+    for server in [each for each in servers if each in called][:1]:
+        detail = message("stack.no_resolver", service=name, host=server.host)
+        fix = message("stack_fix.add_resolver")
+        finding = make_finding("unknown-host", server.directive.location, detail, fix)
+        yield finding if called.issubset(servers) else finding.with_effect("prevents_pass")
 
 
 def _has_missing_include(config: ProxyConfig) -> bool:
@@ -287,6 +321,7 @@ class _Linker:
                 servers.setdefault(found, each)
             elif each.host not in _LOCAL_HOSTS:
                 self.proxy.is_complete = False
+                self.proxy.unknown_servers.append(each)
                 self.omitted.append(each.directive.derive("upstream that is not a known service"))
             elif each.port:
                 self.proxy.local_servers.append(each)

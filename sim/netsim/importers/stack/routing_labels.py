@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
-from netsim.importers.proxies.traefik_options import read_static_options
+import re
+from collections.abc import Sequence
+
+from netsim.importers.proxies.config import Directive
+from netsim.importers.proxies.traefik_options import are_static_options_known, read_static_options
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import (
     identify_service,
@@ -13,21 +17,36 @@ from netsim.importers.stack.service import StackService
 from netsim.scenario.yaml_tree import YamlNode
 
 
+def read_known_options(service: StackService) -> list[Directive] | None:
+    """Return a Traefik's static options, or None if they are unknown or it is no Traefik."""
+    if identify_service(service).product != "traefik":
+        return None
+    source = open_proxy_source("traefik", service)
+    options = read_static_options(source)
+    return options if are_static_options_known(source, service.base_image) else None
+
+
+def list_providers(options: Sequence[Directive]) -> set[str]:
+    """Return the providers that static options turn on. `swarm` also stands for `swarmMode`."""
+    enabled = [each.name for each in options if each.value.lower() != "false"]
+    # Version 1 has no prefix.
+    names = {
+        x.removeprefix("providers.") for x in enabled if re.match(r"providers\.|docker|file", x)
+    }
+    providers = {name.partition(".")[0] for name in names} - {"providersthrottleduration"}
+    return providers - {"docker"} | {"swarm"} if "docker.swarmmode" in names else providers
+
+
 def has_only_docker_provider(service: StackService) -> bool:
     """Return whether a service is a Traefik that watches its node's containers, not the swarm."""
-    if identify_service(service).product != "traefik":
-        return False
-    options = read_static_options(open_proxy_source("traefik", service))
-    # Version 1 has no prefix, and `swarmMode` is from before version 3.
-    names = {x.name.removeprefix("providers.") for x in options if x.value.lower() != "false"}
-    providers = {name.partition(".")[0] for name in names}
-    return "docker" in providers and "swarm" not in providers and "docker.swarmmode" not in names
+    providers = list_providers(read_known_options(service) or ())
+    return "docker" in providers and "swarm" not in providers
 
 
 def has_file_provider(traefik: StackService) -> bool:
-    """Return whether a Traefik also reads routes from files."""
-    options = read_static_options(open_proxy_source("traefik", traefik))
-    return any(each.name.startswith("providers.file") for each in options)
+    """Return whether a Traefik may also get routes from files, or from another source."""
+    options = read_known_options(traefik)
+    return options is None or bool(list_providers(options) - {"docker", "swarm"})
 
 
 def has_default_network(stack: Stack) -> bool:

@@ -70,4 +70,11 @@ dns_loop: >-
   {{ service }} names Docker's own resolver as its DNS server, so each lookup of an external name or of a service that is
   down goes round in a loop.
 no_replicas: "{{ callee }} has no replicas, so it serves no call of {{ services | listed(limit=3) }}."
+unmet_need: >-
+  {{ service }} cannot start, because it needs {{ callee }}, which
+  {{ "has no task, and so no address" if is_absent else "gets its address only once it is healthy, and waits for " ~ service }}.
+fix_unmet_need: >-
+  {% if product == "nginx" %}Remove {{ callee }} from the configuration. Or add "resolver 127.0.0.11 valid=10s", and put its name in a variable or give its server "resolve".
+  {%- elif product == "haproxy" %}Remove {{ callee }} from the configuration, or give its server "resolvers" and "init-addr libc,none".
+  {%- else %}Let {{ callee }} run first, or let the service start without it.{% endif %}
 nothing_serves: "{{ service }} has no replicas, so nothing serves its published port."

@@ -68,6 +68,21 @@ loopback_upstream: >-
 loopback_store: "{{ key }} of {{ service }} names localhost, but the store runs in another service."
 data_under_hostname: >-
   Every new task of {{ service }} starts empty, despite its volume: its data directory is named after its random hostname.
+unknown_host: >-
+  {{ service }} {{ "exits at its start, because it cannot" if exits else "cannot" }} resolve {{ host }}:
+  no service on its networks has that name in a swarm.
+no_resolver: "{{ service }} returns 502 for {{ host }}, because an address with a variable needs a resolver."
+empty_grpc_target: "gRPC takes the host in {{ key }} of {{ service }} for a DNS server, so every call fails."
+closed_port: "{{ caller }} calls {{ callee }} at port {{ target }}, but its container listens on {{ port }}."
+lost_route: >-
+  {{ proxy }} does not serve the route of {{ service }}, because {{ {
+    "network": "they have no network in common",
+    "provider": "its swarm provider is not turned on",
+    "socket": "it has no access to the Docker API",
+    "disabled": "traefik.enable is false",
+    "enable": "exposedByDefault is false, and the service lacks traefik.enable",
+    "port": "no label has the service's port",
+    "entry_point": "the router names none of its entry points"}[cause] }}.
 wrong_port: >-
   No request reaches {{ service }}: they go to port {{ target }}, but it listens on
   {{ ports | listed }}.

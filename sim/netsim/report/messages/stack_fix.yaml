@@ -59,6 +59,20 @@ overlay_driver: "Use driver: overlay, or remove the driver."
 check_localhost: "Connect to localhost in the health check."
 check_without_quorum: "Use a health check that needs no quorum, such as etcdctl endpoint status."
 listen_on_all: "Listen on 0.0.0.0{% if flag %} with {{ flag }}{% endif %}."
+use_service_name: >-
+  {% if name %}Write {{ name }} instead, or give {{ name }} that name as a network alias.
+  {%- else %}Correct the name, or remove the server.{% endif %}
+add_resolver: 'Add "resolver 127.0.0.11 valid=10s;".'
+three_slashes: "Write dns:///{{ host }} with three slashes."
+restore_route: >-
+  {{ {
+    "network": "Attach both to the same overlay network.",
+    "provider": "Add --providers.swarm=true, or --providers.docker.swarmMode=true before Traefik 3.",
+    "socket": "Mount /var/run/docker.sock into " ~ proxy ~ ", and keep it on a manager.",
+    "disabled": "Set the label traefik.enable to true.",
+    "enable": "Add the label traefik.enable=true.",
+    "port": "Add the label traefik.http.services.NAME.loadbalancer.server.port.",
+    "entry_point": "Use the name of an entry point of " ~ proxy ~ "."}[cause] }}
 match_ports: "Send the requests to port {{ port }}, or listen on {{ target }}."
 remove_constraint: "Remove one of the two constraints."
 use_x86_64: "Write node.platform.arch == x86_64."
