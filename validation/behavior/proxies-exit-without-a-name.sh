@@ -35,7 +35,7 @@ def keeps_running(command, config):
     return False
 
 def nginx(servers="", location="", other=""):
-    config = """daemon off; master_process off; pid pid; user daemon; events {}
+    config = """daemon off; master_process off; pid pid; user root root; events {}
     http { access_log off; resolver 127.0.0.1:9; %s
       upstream pool { zone pool 64k; server 127.0.0.1:9; %s }
       server { listen 127.0.0.1:%d; location / { proxy_pass http://pool; } location /b { %s } } }
