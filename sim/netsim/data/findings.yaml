@@ -94,12 +94,12 @@ stack:
     why: A limit, a count, a call or a part of the load could not be read, as when a variable is not set, a Dockerfile is not confirmed or lines of a log do not parse. What netsim simulates in its place may pass where your swarm fails, so the verdict is inconclusive.
     fix: Supply the input, or state the value in a scenario or with `--set`.
   cpu-without-requests:
-    title: No request reaches a service with --cpu
+    title: No request reaches a service with a CPU time
     verdict_effect: prevents_pass
     lacks_input: true
     quotes_repeats: true
-    why: The option says that the service gets requests, so the simulation lacks a call, and the CPU time that it costs.
-    fix: Add the call, or leave out the option.
+    why: A CPU time from `--cpu` or `work.cpu` says that the service gets requests, so the simulation lacks a call, and the CPU time that it costs.
+    fix: Add the call, or leave out the CPU time.
   stale-scenario:
     title: The scenario has fallen behind its stack
     verdict_effect: prevents_pass
@@ -548,8 +548,8 @@ scenario:
     fix: Remove the value from the scenario, or copy it to the stack file.
   service-not-in-stack:
     title: Service name looks misspelled
-    verdict_effect: none
-    why: The scenario defines a service whose name is close to one in the stack file. netsim simulates both.
+    verdict_effect: prevents_pass
+    why: The scenario defines a service whose name is close to one in the stack file. netsim simulates both. If they differ by about one letter, and the scenario does not list the stack's service too, the verdict is inconclusive.
     fix: Use the name from the stack file.
   failing-call:
     title: A call usually fails

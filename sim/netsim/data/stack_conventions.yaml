@@ -57,6 +57,12 @@ zone_latency:
   source: an estimate, for a round trip of 1 ms between the zones of one cloud region
   confidence: low
 
+# The plausible values of `outside.rtt`.
+round_trip_range:
+  value: [1ms, 100ms]
+  source: an estimate, from a load balancer next to the swarm to users across an ocean
+  confidence: low
+
 # How often a request of an application may call a data store that its settings name.
 max_store_calls:
   value: 30

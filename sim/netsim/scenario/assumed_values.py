@@ -22,6 +22,7 @@ from netsim.core.units import UnitError, parse_duration, parse_fraction
 from netsim.scenario.assumptions import (
     EXTERNAL_PROXY_SERVICE_NAME,
     NO_CLIENT,
+    ROUND_TRIP_PATH,
     Assumption,
     Guess,
     GuessKind,
@@ -32,6 +33,7 @@ from netsim.scenario.problems import PathTuple, Problem, format_key_path, sugges
 from netsim.scenario.replace import replace_values
 from netsim.scenario.schema.assumed import AssumedSpec, parse_alike_quantities
 from netsim.scenario.schema.distributions import DistributionForm
+from netsim.scenario.schema.fabric import OutsideSpec
 from netsim.scenario.schema.introspection import find_schema_model_at_path, list_valid_keys_at_path
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.types import SchemaModel
@@ -127,6 +129,17 @@ def read_assumed_values(
             assumed = Assumption(path, value, low, high, spec.reason or "", spec.fitted)
             assumptions.append(assumed._replace(is_incomplete=spec.incomplete))
     return AssumedValues(tuple(_fix_covered_counts(tree, assumptions)), tuple(guesses))
+
+
+def find_assumed_key(scenario: Scenario, path: PathTuple) -> str | None:
+    """Return the key under `assumed` that marks a value, if the user's file has one."""
+    if scenario._tree is None or scenario.is_generated:
+        return None
+    for key in scenario.assumed:
+        with suppress(_UnknownPathError):
+            if _resolve(key, scenario._tree) == path:
+                return key
+    return None
 
 
 def _to_client_option(name: str) -> str:
@@ -276,6 +289,8 @@ def _build_field_parser(model: type[SchemaModel], key: str) -> TypeAdapter[Any]:
 
 def _is_in_use(tree: YamlNode, path: PathTuple, spec: AssumedSpec) -> bool:
     node = tree.find(path)
+    if node is None and path == ROUND_TRIP_PATH:
+        return parse_alike_quantities([spec.value]) == [OutsideSpec.defaults().rtt]
     if node is None and path[-1] == "share":
         return _has_default_share(tree, path)
     if node is None and path[-3:-2] == ("calls",) and path[-1] in _GUESSED_CALL_DEFAULTS:

@@ -10,6 +10,7 @@ from netsim.scenario.problems import PathTuple, format_key_path
 EXTERNAL_PROXY_SERVICE_NAME = "outer-proxy"
 #: In an entry of `assumed`, this stands for a call without a `client`.
 NO_CLIENT = "none"
+ROUND_TRIP_PATH = ("outside", "rtt")
 #: The inputs that a stack file lacks: the nodes, the load, and every CPU time on the request path.
 Unknown = Literal["nodes", "load", "cpu"]
 
@@ -71,6 +72,11 @@ class Assumption(NamedTuple):
     def is_wait(self) -> bool:
         """Whether the value is the time for which a request of a service waits without a CPU."""
         return self.path[0] == "services" and self.path[2:4] == ("work", "io_wait")
+
+    @property
+    def is_round_trip(self) -> bool:
+        """Whether the value is the round-trip time of the external clients."""
+        return self.path == ROUND_TRIP_PATH
 
     @property
     def is_release(self) -> bool:

@@ -1,20 +1,30 @@
 """Implements the `extends` key: merges a scenario over the one that it builds on.
 
 Mappings are merged key by key, as if each value were a `--set` option. Any other value replaces the
-earlier one, and `null` removes it. Each value keeps the position at which it was written.
+earlier one. A written `null` removes it, and a key without a value changes nothing. As with
+`--set`, a new `machine` replaces the hardware, and a misspelled name is refused. Each value keeps
+the position at which it was written.
 """
 
 from __future__ import annotations
 
 import os
+from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from typing import NoReturn
 
 from netsim.scenario.file_scope import FileScope
 from netsim.scenario.ignore_rules import NETSIM_EXTENSION_KEY
-from netsim.scenario.key_paths import remove_path
+from netsim.scenario.instance_types import list_replaced_keys
+from netsim.scenario.key_paths import find_misspelled_name, remove_path
 from netsim.scenario.named_files import check_named_files
-from netsim.scenario.problems import PathTuple, Problem, ScenarioError, format_yaml_value
+from netsim.scenario.problems import (
+    PathTuple,
+    Problem,
+    ScenarioError,
+    format_key_path,
+    format_yaml_value,
+)
 from netsim.scenario.schema.distributions import DistributionForm
 from netsim.scenario.schema.introspection import find_schema_model_at_path
 from netsim.scenario.schema.load import ArrivalsForm
@@ -25,6 +35,19 @@ from netsim.scenario.yaml_tree import YamlEntry, YamlNode, parse_yaml
 MAX_BASE_FILES = 16
 #: The keys whose paths are relative to the scenario. A CSV file is found from its own node.
 _KEYS_WITH_PATHS = (("stack",), ("env_file",), ("nodes", "*", "profile"))
+#: The mappings whose keys are names that the user chooses.
+_NAMED_SECTIONS = (
+    ("nodes",),
+    ("hypervisors",),
+    ("networks",),
+    ("services",),
+    ("services", "*", "routes"),
+    ("containers",),
+    ("external",),
+    ("replica_sets",),
+    ("queues",),
+    ("load",),
+)
 
 
 @dataclass
@@ -81,6 +104,7 @@ def merge_base_files(
         seen.append(os.path.realpath(path))
     merged = layers.pop()
     for layer in reversed(layers):
+        problems += _find_misspelled_names(merged, layer)
         merged = _merge(merged, layer, (), inherited.removed)
     inherited.removed = [path for path in inherited.removed if merged.find(path) is None]
     tree.value = merged.value
@@ -159,6 +183,20 @@ def _rebase_paths(node: YamlNode, path: PathTuple, folder: str, own_folder: str)
     return node.with_value(os.path.relpath(real, start))
 
 
+def _find_misspelled_names(base: YamlNode, own: YamlNode) -> Iterator[Problem]:
+    """Yield the new entries that resemble an inherited one, which the file does not mention."""
+    for pattern in _NAMED_SECTIONS:
+        for path, section in own.find_all(*pattern):
+            inherited = base.find(path)
+            names = set(map(str, inherited.get_children() if inherited else ()))
+            written = set(map(str, section.get_children()))
+            for name in sorted(written - names):
+                if meant := find_misspelled_name(name, sorted(names - written)):
+                    text = f'"{format_key_path(path)}" has no entry "{name}" in the extended file'
+                    help = f'did you mean "{meant}"? To have both, also write "{meant}: {{}}"'
+                    yield own.create_problem((*path, name), "BAD_PATH", text, help, of_key=True)
+
+
 def _merge(base: YamlNode, own: YamlNode, path: PathTuple, removed: list[PathTuple]) -> YamlNode:
     earlier = base.value
     if isinstance(earlier, str) and path[2:] == ("image",):  # It is short for `{name: NAME}`.
@@ -172,6 +210,8 @@ def _merge(base: YamlNode, own: YamlNode, path: PathTuple, removed: list[PathTup
         here = (*path, key)
         if key not in entries:
             entries[key] = entry
+        elif entry.value.is_empty:
+            continue
         elif entry.value.value is None:
             del entries[key]
             removed.append(here)
@@ -179,7 +219,12 @@ def _merge(base: YamlNode, own: YamlNode, path: PathTuple, removed: list[PathTup
             entries[key] = replace(
                 entry, value=_merge(entries[key].value, entry.value, here, removed)
             )
-    return own.with_value(entries)
+    merged = own.with_value(entries)
+    if len(path) == 2 and path[0] == "nodes":
+        for keys in list_replaced_keys(base.get_value("machine"), own.get_value("machine")):
+            if merged.find(keys) and not own.find(keys):
+                remove_path(merged, keys)
+    return merged
 
 
 def _has_one_kind(path: PathTuple) -> bool:

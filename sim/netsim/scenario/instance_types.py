@@ -8,6 +8,14 @@ from typing import Any, NamedTuple
 from netsim.core.data_files import load_data_table
 from netsim.core.units import UnitError, parse_memory
 
+#: The keys of a node group that describe its hardware, with the catalog's name for each.
+_PROPERTY_BY_PATH = {
+    ("cpu_baseline",): "cpu_baseline",
+    ("cpu_model",): "cpu_model",
+    ("nic", "rate"): "rate",
+    ("nic", "burst"): "baseline",
+}
+
 
 class InstanceTypeProperty(NamedTuple):
     """One property of an instance type.
@@ -45,6 +53,25 @@ def get_provider_mtu_bytes(machine: str | None) -> int | None:
     """Return the MTU of an instance type's network, if the catalog knows it."""
     mtu = load_machine_catalog().get(machine or "", {}).get("mtu")
     return int(mtu.value) if mtu else None
+
+
+def find_guessed_rate(machine: str | None) -> str | None:
+    """Return the highest rate that was measured for a type whose `rate` is only a guess."""
+    highest = load_machine_catalog().get(machine or "", {}).get("highest_rate")
+    return str(highest.value) if highest else None
+
+
+def list_replaced_keys(old: object, new: object) -> list[tuple[str, ...]]:
+    """Return the keys of a node group that no longer hold when its `machine` changes.
+
+    A value for a property in which the two types agree, such as a measured rate, still holds.
+    """
+    catalog = load_machine_catalog()
+    if old == new or str(new) not in catalog:
+        return []
+    before, after = (catalog.get(str(name), {}) for name in (old, new))
+    changed = [path for path, key in _PROPERTY_BY_PATH.items() if before.get(key) != after.get(key)]
+    return [("cores",), ("memory",), ("price",), *changed]
 
 
 def apply_machine_defaults(group: dict[str, Any]) -> dict[str, Any]:

@@ -7,15 +7,17 @@ for the first call to that target.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from difflib import SequenceMatcher
 from fnmatch import fnmatchcase
 from itertools import islice, pairwise
 from typing import NoReturn
 
 from netsim.core.units import UnitError
 from netsim.scenario.default_network import DEFAULT_NETWORK
+from netsim.scenario.instance_types import list_replaced_keys
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import (
     PathTuple,
@@ -33,6 +35,8 @@ _KEY_PATH_PART_PATTERN = re.compile(r"\[[^\]]*\]?|[^.\[]+")
 CALL_SELECTOR_PATTERN = re.compile(r"\[to=([^\]]+)\]")
 #: The number of paths to search for a "did you mean" suggestion.
 MAX_SUGGESTION_CANDIDATES = 20_000
+#: By difflib's ratio. One letter more in a name of two is as similar, and `api` and `app` are less.
+MIN_MISSPELLING_SIMILARITY = 0.8
 
 
 def select_override_path_problems(error: ScenarioError) -> list[Problem]:
@@ -76,6 +80,37 @@ def find_call(calls: YamlNode | None, name: str) -> int | None:
 def remove_path(tree: YamlNode, path: PathTuple) -> None:
     """Remove an existing value from a tree, but not from the parts that share it by an alias."""
     _OverrideWriter(tree, "", "", []).write_at_path(path, None)
+
+
+def _remove_replaced_hardware(tree: YamlNode, group: PathTuple, machine: object) -> None:
+    """Remove the hardware that a file gives a node group, before it gets another `machine`."""
+    for keys in list_replaced_keys(tree.get_value(*group, "machine"), machine):
+        node = tree.find((*group, *keys))
+        if node is not None and not node.file.startswith("--"):
+            remove_path(tree, (*group, *keys))
+
+
+def find_misspelled_name(name: str, existing: Collection[str]) -> str | None:
+    """Return the existing name that a new one is probably a misspelling of.
+
+    A file has no `--add`, so names such as `worker2`, `zone-b` and `web-canary` count as new.
+    """
+    stem = _remove_variant(name)
+    unrelated = [x for x in existing if _remove_variant(x) != stem or _fold(x) == _fold(name)]
+    closest = find_closest_name(name, unrelated)
+    if closest is None:
+        return None
+    first, second = _fold(name), _fold(closest)
+    is_alike = SequenceMatcher(None, first, second).ratio() >= MIN_MISSPELLING_SIMILARITY
+    return closest if is_alike or sorted(first) == sorted(second) else None
+
+
+def _remove_variant(name: str) -> str:
+    return re.sub(r"\d+$|[-_.][^-_.]{1,2}$|[-_.]\w*\d$", "", name).rstrip("-_.")
+
+
+def _fold(name: str) -> str:
+    return name.lower().replace("-", "_")
 
 
 def apply_overrides(tree: YamlNode, overrides: Overrides, problems: list[Problem]) -> None:
@@ -129,6 +164,8 @@ class _OverrideWriter:
         if text.strip() not in ("null", "~"):
             value = parse_yaml(text, self.origin, self.problems)
         for path in reversed(paths):  # Removing an item of a list moves the later ones.
+            if value and (path[0], *path[2:]) == ("nodes", "machine"):
+                _remove_replaced_hardware(self.tree, path[:2], value.value)
             self.write_at_path(path, value)
 
     def write_at_path(self, path: PathTuple, value: YamlNode | None) -> None:

@@ -16,20 +16,31 @@ WORKER_LIMIT_KEYS = ("work.workers", "work.threads")
 
 
 def find_missing_inputs(scenario: Scenario) -> Iterator[Finding]:
-    """Yield a finding for each unknown number of workers, and each `--cpu` without requests."""
+    """Yield a finding for each unknown number of workers, and each CPU time without requests."""
     for name in scenario.services:
         if option := _find_unknown_worker_option(scenario, name):
             detail = message("imported.unknown_workers", service=name, option=option)
             fix = message("imported.fix_unknown_workers", service=name, option=option)
             location = scenario.get_location(("services", name, "software_options", option))
             yield make_finding(FINDING_DROPPED_INPUT, location, detail, fix)
-    given = [x for x in scenario.services if f"services.{x}.work.cpu" in scenario.overrides.set]
+    given = [name for name in scenario.services if _expects_requests(scenario, name)]
     unreached = list_unreached_services(scenario) if given else []
     for name in filter(unreached.__contains__, given):
         detail = message("imported.idle_cpu_time", service=name)
         fix = message("imported.fix_idle_cpu_time", service=name)
         location = scenario.get_location(("services", name))
         yield make_finding("cpu-without-requests", location, detail, fix)
+
+
+def _expects_requests(scenario: Scenario, name: str) -> bool:
+    """Return whether the user has given a running service a CPU time per request."""
+    spec = scenario.services[name]
+    is_written = scenario.get_input_at(("services", name, "work", "cpu")) is not None
+    is_assumed = any(x.is_cpu_time and x.subject == name for x in scenario.assumptions)
+    if f"services.{name}.work.cpu" in scenario.overrides.set:
+        return True
+    runs = spec.is_global or spec.replicas
+    return bool(scenario.workloads and runs and is_written and not (is_assumed or spec.consume))
 
 
 def _find_unknown_worker_option(scenario: Scenario, name: str) -> str | None:

@@ -134,6 +134,11 @@ class YamlNode:
         """The file and the line."""
         return self.file, self.line
 
+    @property
+    def is_empty(self) -> bool:
+        """Whether a key has no value at all, as opposed to a written `null`."""
+        return self.value is None and not self.text
+
     def to_python(self) -> object:
         """Convert the subtree to dicts, lists and scalars."""
         if isinstance(self.value, dict):

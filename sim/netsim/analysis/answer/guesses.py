@@ -1,20 +1,36 @@
-"""Step 1, continued: says how the verdict depends on the CPU times and rates that are guesses.
+"""Step 1, continued: withholds a verdict that a guess decides, and names the conditions of a pass.
 
-One given value does not make the others known. A pass names the points, within the ranges of the
-guesses, at which a resource would be full. A failure that other values would remove is no verdict.
+One given value does not make the others known. `doubts` lists the other plausible values, and
+`judge_guess` decides. A pass that remains names the points, within the ranges of the guesses, at
+which a resource would be full.
 """
 
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
 
+from netsim.analysis.answer.doubts import (
+    PLAUSIBLE_ERROR_FACTOR,
+    Doubt,
+    NamedGuess,
+    compute_guessed_rps,
+    explain_doubt,
+    is_rate,
+    list_doubts_about_failure,
+    list_doubts_about_pass,
+    list_estimates,
+    name_estimate,
+    vary,
+)
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.capacity.assumption_ranges import name_subject, predict_max_utilization
 from netsim.analysis.experiment.evidence import Evidence, find_worst
+from netsim.analysis.experiment.judging import judge_guess
 from netsim.analysis.experiment.needs import Need
+from netsim.analysis.experiment.new_values import load_changed_values
 from netsim.analysis.experiment.stopping import CHANGE
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
@@ -24,33 +40,22 @@ from netsim.network.build import build_model
 from netsim.network.demand.compute import compute_demand, find_limiting_resources
 from netsim.network.demand.ledger import REPLICA_RESOURCE_KINDS
 from netsim.results.schema.summary import ServiceLimit
-from netsim.scenario.assumed_values import replace_assumed_values
+from netsim.results.schema.thresholds import Status
 from netsim.scenario.assumptions import Assumption
+from netsim.scenario.instance_types import find_guessed_rate
 from netsim.scenario.load_factor import list_counted_workloads
 from netsim.scenario.peaks import get_peak_rates
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.work import UNLIMITED_WORKERS
 from netsim.scenario.service_loads import compute_service_rps
 
-#: A guess has a part in a failure if its best value relieves the busiest resource by this factor.
-MIN_RELIEF_RATIO = 1.1
 
+class _Condition(NamedTuple):
+    """A point at which a resource is full. `guess` must be too low by `factor` to reach it."""
 
-def _list_guesses(scenario: Scenario) -> list[Assumption]:
-    ranged = (x for x in scenario.assumptions if x.low != x.high and not x.is_fitted)
-    return [each for each in ranged if each.is_cpu_time or _is_rate(each)]
-
-
-def _is_rate(guess: Assumption) -> bool:
-    return guess.is_share or guess.is_call_count
-
-
-def _is_node_size(guess: Assumption) -> bool:
-    return guess.path[0] == "nodes" and guess.path[-1] in ("count", "cores")
-
-
-def _vary(scenario: Scenario, values: Mapping[Assumption, str]) -> Scenario:
-    return replace_assumed_values(scenario, values) or scenario
+    factor: float
+    text: Message
+    guess: NamedGuess
 
 
 def _calculate(scenario: Scenario) -> dict[str, float]:
@@ -61,18 +66,47 @@ def _calculate(scenario: Scenario) -> dict[str, float]:
 
 def _run(answer: Answer) -> None:
     scenario = answer.base.system
-    guesses = _list_guesses(scenario)
+    guesses = list_estimates(scenario)
     has_cpu_time = "cpu" not in answer.summary.unknowns
-    if has_cpu_time:
+    if has_cpu_time and _has_estimates(scenario):
         answer.update(service_limits=_list_service_limits(scenario, guesses))
-    worst = find_worst(answer.verdict)
     if scenario.is_load_assumed:
         return
+    worst = find_worst(answer.verdict)
     if worst.status == "fail":
-        _withdraw_guessed_failure(answer, worst, guesses)
-    elif has_cpu_time:  # Otherwise, the verdict names all CPU times as its condition.
-        found = sorted(_iter_conditions(scenario, guesses), key=lambda pair: pair[0])
-        answer.update(conditions=tuple(dict.fromkeys(text for _, text in found)))
+        doubts = list_doubts_about_failure(worst, answer.defaults)
+        answer.update(fails_by_guess=any(_decides(answer, worst, each) for each in doubts))
+        return
+    conditions: list[_Condition] = []
+    if has_cpu_time or PLAUSIBLE_ERROR_FACTOR * predict_max_utilization(scenario) > 1:
+        conditions = sorted(_iter_conditions(scenario, guesses), key=lambda each: each.factor)
+    if has_cpu_time:  # Otherwise, the verdict names all CPU times as its condition.
+        answer.update(conditions=tuple(dict.fromkeys(each.text for each in conditions)))
+    if worst.status != "pass" or not scenario.has_implicit_thresholds:
+        return
+    # A calculation makes such an overload certain.
+    if near := [each.guess for each in conditions if each.factor < PLAUSIBLE_ERROR_FACTOR]:
+        _withhold(answer, "fail", near[:1])
+        return
+    for doubt in list_doubts_about_pass(answer.original, answer.defaults):
+        if _decides(answer, worst, doubt):
+            return
+
+
+def _decides(answer: Answer, evidence: Evidence, doubt: Doubt) -> bool:
+    """Simulate the other values of a doubt, and withhold the verdict if they change it."""
+    scenario = evidence.experiment.system
+    experiment = evidence.experiment.with_system(vary(scenario, doubt.estimates))
+    experiment = experiment.with_values(load_changed_values(scenario, doubt.options))
+    other = answer.runner.decide(experiment, CHANGE)
+    return bool(other.runs) and _withhold(answer, other.point_status, doubt.guesses)
+
+
+def _withhold(answer: Answer, other: Status, guesses: Sequence[NamedGuess]) -> bool:
+    verdict = judge_guess(answer.verdict, other, explain_doubt(guesses))
+    if verdict:
+        answer.verdict[:] = verdict
+    return verdict is not None
 
 
 def _list_service_limits(
@@ -83,7 +117,7 @@ def _list_service_limits(
     They are upper bounds: the other services answer as fast as they can, and guessed nodes limit
     nothing.
     """
-    fastest = _vary(scenario, {each: each.low for each in guesses if each.is_cpu_time})
+    fastest = vary(scenario, {each: each.low for each in guesses if each.is_cpu_time})
     model = build_model(fastest, audit=True)
     demand = compute_demand(model)
     utilizations = {each.name: each.utilization for each in reversed(demand.resources)}
@@ -118,19 +152,17 @@ def _is_rps_guessed(scenario: Scenario, service: str, guesses: Sequence[Assumpti
     if scenario.stated_load_rps and len(list_counted_workloads(scenario)) > 1:
         return True  # The total is split equally among the entry points.
     usual = compute_service_rps(scenario).get(service, 0.0)
-    variants = (_vary(scenario, {each: each.low}) for each in guesses if each.is_share)
+    variants = (vary(scenario, {each: each.low}) for each in guesses if each.is_share)
     return any(not math.isclose(compute_service_rps(x).get(service, 0), usual) for x in variants)
 
 
-def _iter_conditions(
-    scenario: Scenario, guesses: Sequence[Assumption]
-) -> Iterator[tuple[float, Message]]:
-    """Yield each guess that can fill a resource, with the factor by which it must be too low."""
-    usual = _calculate(scenario)
+def _iter_conditions(scenario: Scenario, guesses: Sequence[Assumption]) -> Iterator[_Condition]:
+    """Yield a condition for each guess that can fill a resource."""
+    usual = _calculate(scenario) if guesses else {}
     # The calls of several applications to one store add up.
     counts = group_by_key((name_subject(scenario, x), x) for x in guesses if x.is_call_count)
     for guess, *alike in [*([x] for x in guesses if not x.is_call_count), *counts.values()]:
-        variant = _vary(scenario, {each: each.high for each in (guess, *alike)})
+        variant = vary(scenario, {each: each.high for each in (guess, *alike)})
         # A utilization is linear in a CPU time, a share and a count.
         positions = [
             (1 - usual.get(name, 0.0)) / (utilization - usual.get(name, 0.0))
@@ -140,28 +172,17 @@ def _iter_conditions(
         if not positions:
             continue
         name = name_subject(scenario, guess)
-        if _is_rate(guess):
-            value, high = (_compute_rps(each, guess) for each in (scenario, variant))
+        if is_rate(guess):
+            value, high = (compute_guessed_rps(each, guess) for each in (scenario, variant))
         else:
             value, high = (parse_duration(each) / PS_PER_S for each in (guess.value, guess.high))
         limit = value + min(positions) * (high - value)
-        yield (
-            limit / value,
-            message("guess.below", service=name, limit=limit, is_rate=_is_rate(guess)),
-        )
+        text = message("guess.below", service=name, limit=limit, is_rate=is_rate(guess))
+        yield _Condition(limit / value, text, name_estimate(scenario, guess))
     yield from _iter_entry_conditions(scenario)
 
 
-def _compute_rps(scenario: Scenario, guess: Assumption) -> float:
-    """Return the rate of the service that a guess sends requests to, or of a call's services."""
-    rates = compute_service_rps(scenario)
-    if not guess.is_call_count:
-        return rates[name_subject(scenario, guess)]
-    call = scenario.services[guess.subject].calls[int(guess.path[3])]
-    return sum(rates.get(each.name, 0.0) for each in call.to.members)
-
-
-def _iter_entry_conditions(scenario: Scenario) -> Iterator[tuple[float, Message]]:
+def _iter_entry_conditions(scenario: Scenario) -> Iterator[_Condition]:
     """Yield the entry points that could not take all of a total load, which is split by a guess."""
     names = list_counted_workloads(scenario)
     if not (scenario.stated_load_rps and names[1:]):
@@ -175,65 +196,21 @@ def _iter_entry_conditions(scenario: Scenario) -> Iterator[tuple[float, Message]
             max_rps = scenario.stated_load_rps / limiting[0].utilization
             service = scenario.load[name].to.short_label
             text = message("guess.below", service=service, limit=max_rps, is_rate=True)
-            yield max_rps / rates[name], text
+            claim = message("guess.about", service=service, value=rates[name], is_rate=True)
+            remedy = message("guess.remedy", key=None, option=f"--load {service}=N/s")
+            yield _Condition(max_rps / rates[name], text, NamedGuess(claim, remedy))
 
 
-def _withdraw_guessed_failure(
-    answer: Answer, worst: Evidence, guesses: Sequence[Assumption]
-) -> None:
-    """Make the failed checks inconclusive if a run passes with the best values of the guesses."""
-    scenario = worst.experiment.system
-    peak = predict_max_utilization(scenario)
-    relieved = {x: predict_max_utilization(_vary(scenario, {x: x.low})) for x in guesses}
-    deciding = [each for each in guesses if MIN_RELIEF_RATIO * relieved[each] < peak]
-    # Other routes take what one loses, so only a route that relieves the bottleneck is varied.
-    varied = [each for each in guesses if each in deciding or "routes" not in each.path]
-    varied = [each for each in varied if each.low != each.value]
-    sizes = [each for each in scenario.assumptions if _is_node_size(each)]
-    if not (varied or sizes):
-        return
-    variant = _vary(scenario, {x: x.low for x in varied} | {x: x.high for x in sizes})
-    best = answer.runner.decide(worst.experiment.with_system(variant), CHANGE)
-    if best.point_status != "pass":
-        return
-    named = [*sorted(deciding or varied, key=relieved.__getitem__)[:2], *sizes[:1]]
-    reason = message(
-        "implicit.rests_on_guess",
-        conditions=[_describe(scenario, each) for each in named],
-        options=[_name_option(scenario, each) for each in named],
-    )
-    update = {"status": "inconclusive", "reason": reason, "margin": None, "more_runs": None}
-    for index, evidence in enumerate(answer.verdict):
-        checks = [x.model_copy(update=update) if x.status != "pass" else x for x in evidence.checks]
-        answer.verdict[index] = replace(evidence, checks=checks)
-    answer.update(fails_by_guess=True)
-
-
-def _describe(scenario: Scenario, guess: Assumption) -> Message:
-    if _is_node_size(guess):
-        return message("guess.nodes", count=len(scenario.node_names()))
-    name = name_subject(scenario, guess)
-    if _is_rate(guess):
-        rps = _compute_rps(scenario, guess)
-        return message("guess.about", service=name, value=rps, is_rate=True)
-    time_s = parse_duration(guess.value) / PS_PER_S
-    return message("guess.about", service=name, value=time_s, is_rate=False)
-
-
-def _name_option(scenario: Scenario, guess: Assumption) -> str:
-    if _is_node_size(guess):
-        return "`--nodes`"
-    name = name_subject(scenario, guess)
-    return f"`--load {name}=N/s`" if _is_rate(guess) else f"`--cpu {name}=TIME`"
+def _has_estimates(scenario: Scenario) -> bool:
+    is_split = scenario.stated_load_rps and list_counted_workloads(scenario)[1:]
+    return bool(list_estimates(scenario) or is_split or scenario.are_nodes_assumed)
 
 
 def _is_needed(answer: Answer) -> bool:
     scenario = answer.base.system
-    is_split = scenario.stated_load_rps and list_counted_workloads(scenario)[1:]
-    return bool(
-        answer.original.metrics
-        and (_list_guesses(scenario) or is_split or scenario.are_nodes_assumed)
-    )
+    has_guessed_limit = any(find_guessed_rate(each.machine) for each in scenario.nodes.values())
+    is_guessed = scenario.assumptions or scenario.guesses or _has_estimates(scenario)
+    return bool(answer.original.metrics and (is_guessed or has_guessed_limit))
 
 
 GUESSES = Step(

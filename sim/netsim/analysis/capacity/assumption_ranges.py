@@ -250,7 +250,7 @@ def _list_startups(scenario: Scenario) -> list[Assumption]:
 
 
 def _is_covered_by_utilization_law(assumption: Assumption) -> bool:
-    return assumption.is_call_count or bool({"cpu", "cores", "share"} & {*assumption.path})
+    return assumption.is_call_count or bool({"cpu", "cores", "share", "rtt"} & {*assumption.path})
 
 
 def _get_worst_and_best_values(assumption: Assumption) -> tuple[str, str]:

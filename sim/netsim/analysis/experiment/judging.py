@@ -103,6 +103,31 @@ def judge_as(experiment: Experiment, known: Evidence) -> Evidence:
     return _select_checks(experiment, judge(metrics), metrics)
 
 
+def judge_guess(
+    verdict: Sequence[Evidence], other: Status, reason: Message
+) -> list[Evidence] | None:
+    """Return a verdict as inconclusive if a guess decides it, in either direction, or else None.
+
+    Args:
+        verdict: The evidence with the guessed value.
+        other: The status with another plausible value.
+        reason: Names the guess, and how to settle it.
+    """
+    status = combine_statuses(each.status for each in verdict)
+    if status == "inconclusive" or (status == "fail") == (other == "fail"):
+        return None
+    if status == "pass":
+        condition = message("implicit.no_deciding_guess")
+        check = build_condition_verdict("input", "guesses", condition, reason, "inconclusive")
+        return [replace(verdict[0], checks=[*verdict[0].checks, check]), *verdict[1:]]
+    update = {"status": "inconclusive", "reason": reason, "margin": None, "more_runs": None}
+    withheld = []
+    for evidence in verdict:
+        checks = [x if x.status == "pass" else x.model_copy(update=update) for x in evidence.checks]
+        withheld.append(replace(evidence, checks=checks))
+    return withheld
+
+
 def judge_matrix(base: Experiment, matrix: Summary) -> Evidence:
     """Return the evidence on a scenario's thresholds that refer to the failure matrix."""
     checks = []

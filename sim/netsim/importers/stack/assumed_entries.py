@@ -6,12 +6,14 @@ import re
 from collections.abc import Collection, Iterator, Mapping
 
 from netsim.core.grouping import group_by_key
+from netsim.core.units import format_exact_duration
 from netsim.importers.stack.call_graph import StackCall
-from netsim.importers.stack.conventions import get_max_store_calls
+from netsim.importers.stack.conventions import get_max_store_calls, get_round_trip_range
 from netsim.importers.stack.draft import ScenarioDraft
 from netsim.scenario.assumed_values import shorten_to_distribution
-from netsim.scenario.assumptions import NO_CLIENT, Assumption
+from netsim.scenario.assumptions import NO_CLIENT, ROUND_TRIP_PATH, Assumption
 from netsim.scenario.problems import PathTuple, format_key_path
+from netsim.scenario.schema.fabric import OutsideSpec
 from netsim.scenario.schema.targets import Target
 
 #: The value of the `assumed` key: the settings of each entry, by key path.
@@ -43,7 +45,13 @@ def list_assumed_entries(draft: ScenarioDraft) -> AssumedEntries:
 
 def list_assumptions(draft: ScenarioDraft) -> list[Assumption]:
     """Return the estimates of a draft, and the settings of calls that are guesses."""
-    return [*draft.assumptions, *_iter_guessed_shares(draft), *_iter_guesses_on_stores(draft)]
+    guesses = [*_iter_guessed_shares(draft), *_iter_guesses_on_stores(draft)]
+    if draft.external_load and "rtt" not in draft.outside:
+        rtt = format_exact_duration(OutsideSpec.defaults().rtt)
+        guesses.append(
+            Assumption(ROUND_TRIP_PATH, rtt, *get_round_trip_range(), "users in one region")
+        )
+    return [*draft.assumptions, *guesses]
 
 
 def _iter_grpc_choices(draft: ScenarioDraft) -> Iterator[tuple[PathTuple, list[object]]]:

@@ -32,6 +32,12 @@ def get_zone_latency() -> str:
     return str(_load_conventions()["zone_latency"]["value"])
 
 
+def get_round_trip_range() -> tuple[str, str]:
+    """Return the shortest and the longest plausible round trip of external clients."""
+    low, high = _load_conventions()["round_trip_range"]["value"]
+    return low, high
+
+
 def get_max_store_calls() -> int:
     """Return the most calls to one data store that a request plausibly makes."""
     return int(_load_conventions()["max_store_calls"]["value"])

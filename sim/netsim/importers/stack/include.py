@@ -32,8 +32,14 @@ from netsim.importers.stack.several_stacks import combine_stacks
 from netsim.importers.stack.translate import StackTranslator
 from netsim.scenario.assumptions import EXTERNAL_PROXY_SERVICE_NAME, Assumption, Guess
 from netsim.scenario.file_scope import COMMAND_LINE, FileScope
-from netsim.scenario.findings import FINDING_DROPPED_INPUT, FINDING_STALE_SCENARIO, Finding
+from netsim.scenario.findings import (
+    FINDING_DROPPED_INPUT,
+    FINDING_STALE_SCENARIO,
+    Finding,
+    make_finding,
+)
 from netsim.scenario.ignore_rules import IgnoreRule, read_ignore_rules
+from netsim.scenario.key_paths import find_misspelled_name
 from netsim.scenario.named_files import split_stack_name
 from netsim.scenario.problems import (
     Problem,
@@ -168,7 +174,9 @@ def merge_stack_into_scenario(
         elif close:
             detail = message("stack.not_in_stack", service=name)
             fix = message("stack_fix.did_you_mean", name=close)
-            findings.add("service-not-in-stack", entry.location, detail, fix)
+            finding = make_finding("service-not-in-stack", entry.location, detail, fix)
+            is_typo = find_misspelled_name(name, sorted(services.keys() - own_services))
+            findings.append(finding if is_typo else finding.with_effect("none"))
     all_rules = [*stack.ignore_rules, *read_ignore_rules(tree)[0]]
     calls = infer_calls(stack)
     checked = replace(stack, ignore_rules=all_rules)
@@ -327,6 +335,8 @@ def _merge_settings(
                 first.value.value, get_mapping_entries(entry.value), here, findings
             )
             entries[name] = entry.with_value(below)
+        elif entry.value.is_empty:
+            entries[name] = first
         elif first.value.to_python() != entry.value.to_python():
             detail = message(
                 "stack.overridden",

@@ -25,6 +25,7 @@ policy: the result holds with any balancing policy
 # Listed only if the capacity search contradicts the runs.
 peak: the peak load can be sustained
 draw: the thresholds hold in every deployment
+no_deciding_guess: the verdict holds for other plausible values of the guesses
 keeps_data: '{{ service }} keeps its data'
 lossless: the swarm recovers, and no request, call or job fails
 feasible: the swarm can be deployed and has the resources for its load
@@ -34,6 +35,9 @@ loses_work: '{{ "requests, calls or jobs fail" if count else "the swarm does not
 loses_data: >-
   {% if overlaps %}two copies of {{ service }} run at once, which can corrupt or split its data
   {%- else %}{{ service }} restarts without its data{% endif %}
+depends_on_guess: >-
+  that depends on the guess that {{ claims | listed }}; {{ remedies | listed }}
+# Results of earlier releases have this one.
 rests_on_guess: >-
   that depends on the guess that {{ conditions | listed }}; state yours with {{ options | listed(limit=2) }}
 fails_if_lasting: >-

@@ -14,4 +14,4 @@ fix_unread_workers: >-
 idle_cpu_time: "{{ service }} was given a CPU time, but no request reaches it."
 fix_idle_cpu_time: >-
   Add the call that reaches {{ service }}, as with `--add "services.CALLER.calls={to: {{ service }}}"`. If it gets no
-  requests, leave out its `--cpu`.
+  requests, leave out its CPU time.

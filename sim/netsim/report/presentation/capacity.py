@@ -487,7 +487,7 @@ def describe_assumption(assumed: AssumedInput) -> AssumptionRow:
         "call_count": f"Calls per request ({between})",
         "fallback": f"Request survives a failed call ({between})",
         "load": "Load" if name == "users" else f"Load ({name})",
-    }.get(assumed.kind, key)
+    }.get(assumed.kind, "Round trip of external clients" if key == "outside.rtt" else key)
     flag = {f"services.{name}.work.cpu": f"--cpu {name}=TIME", "load.users.rate": "--load N/s"}.get(
         key, f"--set {key}={'N' if assumed.kind in ('cores', 'node_count') else 'VALUE'}"
     )

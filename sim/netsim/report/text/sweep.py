@@ -27,6 +27,7 @@ from netsim.core.formatting import (
     join_with_conjunction,
 )
 from netsim.core.grouping import group_by_key
+from netsim.core.messages import Message
 from netsim.core.prices import format_monthly_cost
 from netsim.core.stats.intervals import Estimate
 from netsim.report.messages import name_resource, render
@@ -88,6 +89,7 @@ def render_sweep_text(
     shown = rows if verbose else rows[: 0 if sweep.sensitivity else MAX_TABLE_ROWS_SHOWN]
     metric_columns = range(1 + len(sweep.varied), len(columns) - 1)
     sections = [
+        format_notes(list_blocking_guesses(sweep), "GUESSES"),
         format_section(
             "POINTS",
             FormattedTable(columns, shown).format(metric_columns),
@@ -123,6 +125,7 @@ def render_sweep_markdown(sweep: SweepData) -> str:
     paragraphs = [
         f"**{word}** {escape_markdown(sentence)}",
         f"## netsim sweep: {escape_markdown(describe_header(sweep))}",
+        format_markdown_list(list_blocking_guesses(sweep)),
         format_markdown_table(columns, [rows[index] for index in shown]),
         escape_markdown(explain_changes(sweep)),
         format_markdown_list(reasons),
@@ -131,8 +134,33 @@ def render_sweep_markdown(sweep: SweepData) -> str:
     return join_sections(*paragraphs) + "\n"
 
 
+def list_blocking_guesses(sweep: SweepData) -> list[str]:
+    """Return one sentence for each guess that keeps points from being decided."""
+    found = ((reason, x.point) for x in sweep.points if (reason := _find_blocking_guess(x)))
+    # The figures in a claim differ from point to point, but its remedy does not.
+    groups = group_by_key((reason.params["remedies"], (reason, point)) for reason, point in found)
+    return [
+        f"{_name_points([point for _, point in each])} undecided: {render(each[0][0])}."
+        for each in groups.values()
+    ]
+
+
+def _name_points(numbers: Sequence[int]) -> str:
+    return (
+        f"Points {join_with_conjunction(numbers, limit=8)} are"
+        if numbers[1:]
+        else f"Point {numbers[0]} is"
+    )
+
+
+def _find_blocking_guess(point: SweepPoint) -> Message | None:
+    reasons = (each.reason for each in point.unmet if each.reason)
+    return next((each for each in reasons if each.code == "implicit.depends_on_guess"), None)
+
+
 def _list_reasons(points: Sequence[SweepPoint]) -> list[str]:
-    numbers = group_by_key((explain_point(point), point.point) for point in points)
+    others = (point for point in points if not _find_blocking_guess(point))
+    numbers = group_by_key((explain_point(point), point.point) for point in others)
     return [
         f"Point{'s' * (len(each) > 1)} {join_with_conjunction(each)}: {reason}"
         for reason, each in numbers.items()

@@ -575,7 +575,7 @@ class Summary(ResultModel):
     conditions: tuple[Message, ...] = ()
     """The guesses within whose ranges a pass would end, each with the point at which it does."""
     fails_by_guess: bool = False
-    """Whether the runs fail, but pass with other values within the ranges of the guesses."""
+    """Whether the runs fail, but not with other plausible values of the guesses."""
     failing_workloads: tuple[str, ...] = ()
     """Workloads that fail at any load. The max load and the matrix keep their load, and waive their
     checks."""
