@@ -715,13 +715,24 @@ limit:
   firewall-idle:
     title: Provider's firewall forgets idle connections
     verdict_effect: fails
-    why: It does so even for a private address, and notifies neither end. The next request on such a connection hangs, and a late response is lost.
+    why: It does so even for a private address, and notifies neither end. A late response is lost. The next request on such a connection hangs too, except on Google Cloud. Azure forgets only connections to the internet.
     fix: Send TCP keepalives, or close idle connections, before the firewall's timeout.
   firewall-packets:
     title: Provider drops packets from the internet
     verdict_effect: fails
     why: Google limits the packets per second that a machine gets from outside its network.
     fix: Spread the external traffic over more nodes.
+  public-rate:
+    title: Traffic with the internet exceeds the provider's limit
+    verdict_effect: fails
+    why: Some providers give a machine less bandwidth to the internet than to its private network.
+    fix: Spread the external traffic over more nodes, or use larger ones.
+  provider-mtu:
+    title: MTU is above the provider's limit
+    verdict_effect: fails
+    requires: []
+    why: The provider's network drops larger packets. Azure carries more only with a MANA adapter, so a run on it is inconclusive.
+    fix: Lower `nic.mtu`.
   ipsec-packets:
     title: IPsec runs out of sequence numbers
     verdict_effect: fails

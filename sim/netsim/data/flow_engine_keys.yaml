@@ -7,7 +7,7 @@ ContainerPortSpec: [published, target, mode, protocol, host_ip]
 ContainerSpec: [node, networks, links, ports, sysctls, resources, memory, restart, software, image, work, extension]
 DnsSpec: [max_answer_size]
 FabricSpec: [latency, rate, buffer, mtu, alpha, vlans, reflective_relay, leaf_spine, wan]
-FirewallSpec: [idle_timeout, connections, internet_pps]
+FirewallSpec: [idle_timeout, reopens, connections, internet_pps]
 Healthcheck: [test, calls_service, needs, interval, timeout, retries, start_period, start_interval, disable]
 Hypervisor: [cores, nodes, nic]
 Image: [name, size, startup_time, startup_cpu, listens_after, needs, if_unavailable, max_wait, shutdown_time,
@@ -19,11 +19,12 @@ MemoryUse: [base]
 NetworkSpec: [driver, encrypted, attachable, internal, ingress, ipv6, subnet, extra_subnets, ip_ranges, mtu,
   parent, mode, icc, options]
 NicSpec: [name, rate, inbound_rate, mtu, rx_queues, udp_hash, ring, offloads, qdisc, bond, pps]
-NodeGroup: [count, machine, role, availability, cores, cpu_baseline, memory, sockets, profile, cpu_model, kernel,
+NodeGroup: [count, machine, public, role, availability, cores, cpu_baseline, memory, sockets, profile, cpu_model, kernel,
   sysctls, nic, resolver, firewall, hostnames, labels, engine_labels, engine, boot_time, live_restore, userland_proxy]
 NodeSysctls: [tcp_rmem_max, tcp_wmem_max]
 OutsideSpec: [clients, rtt, sysctls, load_balancer]
 Placement: [constraints, preferences, max_replicas_per_node]
+PublicNetworkSpec: [rate, mtu, idle_timeout]
 PublishedPortSpec: [published, target, mode, protocol]
 ResolverSpec: [latency, qps]
 ResourceAmounts: [cpus, memory, pids]

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from netsim.network.linux.host_profile import HostProfile
+from netsim.scenario.instance_types import DEFAULT_ARCHITECTURE
 from netsim.scenario.schema.nodes import NicSpec
 from netsim.scenario.vpns import VpnImplementation
 
@@ -54,6 +55,7 @@ class SwarmNode:
         inter_node_interface_mtu_bytes: The MTU of its interface to other nodes, or None if that is
             the NIC.
         availability: "active", "pause" or "drain", when the stack is deployed.
+        architecture: The value that `node.platform.arch` constraints match.
     """
 
     name: str
@@ -76,6 +78,7 @@ class SwarmNode:
     vpn: VpnImplementation | None = None
     inter_node_interface_mtu_bytes: int | None = None
     availability: str = "active"
+    architecture: str = DEFAULT_ARCHITECTURE
 
     @property
     def is_active(self) -> bool:

@@ -224,6 +224,8 @@ def convert_limit_to_finding(limit: Limit, scenario: Scenario) -> Finding:
     elif limit.status == "near":
         harm = HarmLevel.LOST_RESERVE
     is_exceeded = finding.kind.group == "limit" and is_over and is_certain
+    if limit.is_max_guessed:
+        finding = finding.with_effect("prevents_pass")
     is_violated = is_exceeded or limit.max is None or limit.blocks_simulation
     is_load_known = limit.blocks_simulation or not scenario.is_load_assumed
     if finding.kind.group == "limit" and not (is_violated and is_load_known):
@@ -233,7 +235,7 @@ def convert_limit_to_finding(limit: Limit, scenario: Scenario) -> Finding:
             "harm": harm,
             "severity": "error" if limit.status == "exceeded" else finding.severity,
             "subjects": path[1:2] if path[0] in _SCENARIO_SECTIONS_KEYED_BY_NAME else (),
-            "is_exceeded_limit": is_exceeded,
+            "is_exceeded_limit": is_exceeded and not limit.is_max_guessed,
         }
     )
 

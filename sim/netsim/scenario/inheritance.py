@@ -15,7 +15,7 @@ from typing import NoReturn
 
 from netsim.scenario.file_scope import FileScope
 from netsim.scenario.ignore_rules import NETSIM_EXTENSION_KEY
-from netsim.scenario.instance_types import list_replaced_keys
+from netsim.scenario.instance_types import is_turned_off_by_null, list_replaced_keys
 from netsim.scenario.key_paths import find_misspelled_name, remove_path
 from netsim.scenario.named_files import check_named_files
 from netsim.scenario.problems import (
@@ -212,7 +212,7 @@ def _merge(base: YamlNode, own: YamlNode, path: PathTuple, removed: list[PathTup
             entries[key] = entry
         elif entry.value.is_empty:
             continue
-        elif entry.value.value is None:
+        elif entry.value.value is None and not is_turned_off_by_null(here):
             del entries[key]
             removed.append(here)
         else:

@@ -2,12 +2,25 @@
 
 from __future__ import annotations
 
+import re
+from collections.abc import Sequence
 from functools import cache
 from typing import Any, NamedTuple
 
 from netsim.core.data_files import load_data_table
 from netsim.core.units import UnitError, parse_memory
 
+DEFAULT_ARCHITECTURE = "x86_64"
+#: The sections of a node group that describe a provider's network, with their keys in the catalog.
+_PROPERTIES_BY_SECTION = {
+    "resolver": {"qps": "resolver_qps"},
+    "firewall": {key: key for key in ("idle_timeout", "reopens", "connections", "internet_pps")},
+    "public": {key: f"public_{key}" for key in ("rate", "mtu", "idle_timeout")},
+}
+_OPTIONAL_LIMITS = {
+    *(("nic", key) for key in ("burst", "flow_rate", "inbound_rate")),
+    *((name, key) for name, keys in _PROPERTIES_BY_SECTION.items() for key in keys),
+} - {("firewall", "reopens")}
 #: The keys of a node group that describe its hardware, with the catalog's name for each.
 _PROPERTY_BY_PATH = {
     ("cpu_baseline",): "cpu_baseline",
@@ -51,14 +64,56 @@ def load_machine_catalog() -> dict[str, dict[str, InstanceTypeProperty]]:
 
 def get_provider_mtu_bytes(machine: str | None) -> int | None:
     """Return the MTU of an instance type's network, if the catalog knows it."""
-    mtu = load_machine_catalog().get(machine or "", {}).get("mtu")
+    mtu = get_property(machine, "mtu")
     return int(mtu.value) if mtu else None
 
 
-def find_guessed_rate(machine: str | None) -> str | None:
-    """Return the highest rate that was measured for a type whose `rate` is only a guess."""
-    highest = load_machine_catalog().get(machine or "", {}).get("highest_rate")
-    return str(highest.value) if highest else None
+def get_property(machine: str | None, key: str) -> InstanceTypeProperty | None:
+    """Return a property of an instance type, if the catalog has both."""
+    return load_machine_catalog().get(machine or "", {}).get(key)
+
+
+def is_guessed(machine: str | None, key: str) -> bool:
+    """Return whether the catalog has a property of an instance type only with low confidence."""
+    known = get_property(machine, key)
+    return known is not None and known.confidence == "low"
+
+
+def get_uncapped_rate() -> str:
+    """Return the rate of a machine whose guessed `rate` turns out to be no limit."""
+    return str(load_data_table("machines.yaml")["uncapped_rate"]["value"])
+
+
+def get_architecture(machine: str | None) -> str:
+    """Return what `node.platform.arch` is on an instance type."""
+    arch = get_property(machine, "arch")
+    return str(arch.value) if arch else DEFAULT_ARCHITECTURE
+
+
+def find_orderable_type(machine: str) -> str:
+    """Return an instance type itself, or its successor if it can no longer be ordered."""
+    successor = get_property(machine, "superseded_by")
+    return find_orderable_type(successor.value) if successor else machine
+
+
+def list_family(machine: str) -> list[str]:
+    """Return the types that can be ordered in place of one, and that differ only in their size."""
+    family = _name_family(find_orderable_type(machine))
+    names = (name for name in load_machine_catalog() if find_orderable_type(name) == name)
+    return [name for name in names if _name_family(name) == family]
+
+
+def _name_family(machine: str) -> str:
+    """Remove the size from a name such as `aws/c5.xlarge`, `azure/D4s_v6` or `hetzner/cpx32`."""
+    if "_" in machine:
+        return re.sub(r"\d+", "", machine, count=1)
+    match = re.match(r"[^.]+\.|[^-]+-|\D+", machine)
+    return match[0] if match else machine
+
+
+def is_turned_off_by_null(path: Sequence[object]) -> bool:
+    """Return whether `null` at a key path is a value, which overrides the limit of a `machine`."""
+    return path[:1] == ("nodes",) and tuple(path[2:]) in _OPTIONAL_LIMITS
 
 
 def list_replaced_keys(old: object, new: object) -> list[tuple[str, ...]]:
@@ -99,14 +154,11 @@ def apply_machine_defaults(group: dict[str, Any]) -> dict[str, Any]:
         if burst := select("baseline", "credit"):
             nic_defaults["burst"] = burst
         merged["nic"] = nic_defaults | (nic or {})
-    limit = load_machine_catalog()[name].get("resolver_qps")
-    resolver = group.get("resolver")
-    if limit and isinstance(resolver, dict | None):
-        merged["resolver"] = {"qps": limit.value} | (resolver or {})
-    limits = select("idle_timeout", "connections", "internet_pps")
-    firewall = group.get("firewall")
-    if limits and isinstance(firewall, dict | None):
-        merged["firewall"] = limits | (firewall or {})
+    for section, keys in _PROPERTIES_BY_SECTION.items():
+        known = select(*keys.values())
+        defaults = {key: known[each] for key, each in keys.items() if each in known}
+        if defaults and isinstance(group.get(section), dict | None):
+            merged[section] = defaults | (group.get(section) or {})
     return merged
 
 

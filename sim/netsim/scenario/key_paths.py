@@ -17,7 +17,7 @@ from typing import NoReturn
 
 from netsim.core.units import UnitError
 from netsim.scenario.default_network import DEFAULT_NETWORK
-from netsim.scenario.instance_types import list_replaced_keys
+from netsim.scenario.instance_types import is_turned_off_by_null, list_replaced_keys
 from netsim.scenario.overrides import Overrides
 from netsim.scenario.problems import (
     PathTuple,
@@ -166,7 +166,8 @@ class _OverrideWriter:
         for path in reversed(paths):  # Removing an item of a list moves the later ones.
             if value and (path[0], *path[2:]) == ("nodes", "machine"):
                 _remove_replaced_hardware(self.tree, path[:2], value.value)
-            self.write_at_path(path, value)
+            is_kept = value is None and is_turned_off_by_null(path)
+            self.write_at_path(path, YamlNode(self.origin, 1, 1, None) if is_kept else value)
 
     def write_at_path(self, path: PathTuple, value: YamlNode | None) -> None:
         """Store a node at a path, or remove what is there."""

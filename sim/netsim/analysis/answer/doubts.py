@@ -2,7 +2,7 @@
 
 - A choice that an import has made, such as whether a call uses gRPC, has its alternatives.
 - Against a failure, an estimate has the best value of its range, and a provider's limit of low
-  confidence its highest known one. A guessed call to a service without tasks is not made.
+  confidence does not apply. A guessed call to a service without tasks is not made.
 - Against a pass, an estimate is `PLAUSIBLE_ERROR_FACTOR` times as bad. A pass names what the rest
   of its range would do as a condition.
 """
@@ -20,7 +20,7 @@ from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_exact_duration, parse_duration
 from netsim.scenario.assumed_values import find_assumed_key, replace_assumed_values
 from netsim.scenario.assumptions import CALL_GUESS_KINDS, Assumption
-from netsim.scenario.instance_types import find_guessed_rate
+from netsim.scenario.instance_types import get_uncapped_rate, is_guessed
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.service_loads import compute_service_rps
@@ -159,11 +159,10 @@ def _iter_higher_limits(scenario: Scenario) -> Iterator[Doubt]:
     options = {}
     for name, group in scenario.nodes.items():
         path = ("nodes", name, "nic", "rate")
-        highest = find_guessed_rate(group.machine)
-        if highest and scenario.get_input_at(path) is None:
+        if is_guessed(group.machine, "rate") and scenario.get_input_at(path) is None:
             claim = message("guess.rate", machine=group.machine, rate_bps=group.nic.rate)
             named.append(NamedGuess(claim, _name_remedy(scenario, path, "RATE")))
-            options[format_key_path(path)] = highest
+            options[format_key_path(path)] = get_uncapped_rate()
     if named:
         yield Doubt(named, options=options)
 

@@ -42,7 +42,7 @@ from netsim.network.demand.ledger import REPLICA_RESOURCE_KINDS
 from netsim.results.schema.summary import ServiceLimit
 from netsim.results.schema.thresholds import Status
 from netsim.scenario.assumptions import Assumption
-from netsim.scenario.instance_types import find_guessed_rate
+from netsim.scenario.instance_types import is_guessed
 from netsim.scenario.load_factor import list_counted_workloads
 from netsim.scenario.peaks import get_peak_rates
 from netsim.scenario.schema.root import Scenario
@@ -141,10 +141,8 @@ def _list_service_limits(
         if not utilization or (scenario.are_nodes_assumed and scenario.services[name].is_global):
             continue
         max_rps = rps / utilization
-        is_guessed = _is_rps_guessed(scenario, name, guesses)
-        limits.append(
-            ServiceLimit(service=name, max_rps=max_rps, rps=rps, is_rps_guessed=is_guessed)
-        )
+        is_open = _is_rps_guessed(scenario, name, guesses)
+        limits.append(ServiceLimit(service=name, max_rps=max_rps, rps=rps, is_rps_guessed=is_open))
     return tuple(sorted(limits, key=lambda each: each.max_rps / each.rps))
 
 
@@ -208,9 +206,9 @@ def _has_estimates(scenario: Scenario) -> bool:
 
 def _is_needed(answer: Answer) -> bool:
     scenario = answer.base.system
-    has_guessed_limit = any(find_guessed_rate(each.machine) for each in scenario.nodes.values())
-    is_guessed = scenario.assumptions or scenario.guesses or _has_estimates(scenario)
-    return bool(answer.original.metrics and (is_guessed or has_guessed_limit))
+    has_guessed_limit = any(is_guessed(each.machine, "rate") for each in scenario.nodes.values())
+    has_guess = scenario.assumptions or scenario.guesses or _has_estimates(scenario)
+    return bool(answer.original.metrics and (has_guess or has_guessed_limit))
 
 
 GUESSES = Step(

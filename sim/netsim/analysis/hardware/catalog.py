@@ -12,7 +12,12 @@ from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
 from netsim.core.prices import Price
 from netsim.scenario.file_scope import COMMAND_LINE
-from netsim.scenario.instance_types import get_provider_mtu_bytes, load_machine_catalog
+from netsim.scenario.instance_types import (
+    find_orderable_type,
+    get_architecture,
+    get_provider_mtu_bytes,
+    load_machine_catalog,
+)
 from netsim.scenario.problems import Problem, ScenarioError, suggest_valid_names
 from netsim.scenario.schema.nodes import NodeGroup
 from netsim.scenario.schema.root import Scenario
@@ -26,7 +31,8 @@ MACHINE_KEYS = ("machine", "cores", "cpu_baseline", "cpu_model", "memory", "pric
 _PROVIDER_KEYS = {
     "nic": ("mtu", "inbound_rate", "flow_rate"),
     "resolver": ("qps",),
-    "firewall": ("idle_timeout", "connections", "internet_pps"),
+    "firewall": ("idle_timeout", "reopens", "connections", "internet_pps"),
+    "public": ("rate", "mtu", "idle_timeout"),
 }
 DEFAULT_CURRENCY = "USD"
 
@@ -75,17 +81,19 @@ def load_machine_types(
     Args:
         catalog: A provider in the built-in catalog, such as "hetzner", or the path of a file. None
             selects the provider of the group's machine or, without one, all types that are priced
-            in the group's currency.
+            in the group's currency. Built-in types must have the group's CPU architecture.
         group: The node group to find a machine type for.
 
     Raises:
         EngineError: The catalog does not exist, has no prices, or mixes currencies.
         ScenarioError: The file is invalid.
     """
+    # Images for one architecture do not run on another.
+    arch = get_architecture(find_orderable_type(group.machine or ""))
     current = {
         name: NodeGroup.model_validate({"machine": name})
-        for name, properties in load_machine_catalog().items()
-        if "superseded_by" not in properties
+        for name in load_machine_catalog()
+        if find_orderable_type(name) == name and get_architecture(name) == arch
     }
     providers = sorted({_parse_provider(name) for name, spec in current.items() if spec.price})
     provider = _parse_provider(group.machine or "")

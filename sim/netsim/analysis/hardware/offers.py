@@ -15,6 +15,7 @@ from netsim.analysis.recommend.change import (
 )
 from netsim.analysis.recommend.proposals.cpu import MAX_RECOMMENDED_CORES, NEXT_SIZE_GROWTH
 from netsim.analysis.recommend.proposals.nodes import MAX_MANAGERS
+from netsim.scenario.instance_types import find_orderable_type
 from netsim.scenario.schema.root import Scenario
 
 #: A group grows at most by this factor, or to the second number of nodes.
@@ -75,7 +76,10 @@ def _rank_price(scenario: Scenario, group: str, offer: Equipment) -> int:
 
 def _iter_growth(scenario: Scenario, group: str) -> Iterator[Equipment]:
     counts = _list_more(scenario, group)
-    for machine in (None, *_list_larger_machines(scenario, group)):
+    today = scenario.nodes[group].machine or ""
+    # Today's nodes can stay, even if no more of their type can be ordered.
+    yield from map(Equipment, counts if find_orderable_type(today) == today else counts[:1])
+    for machine in _list_larger_machines(scenario, group):
         yield from (Equipment(count, machine) for count in counts)
 
 

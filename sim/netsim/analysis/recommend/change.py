@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from functools import reduce
@@ -24,7 +23,7 @@ from netsim.network.drivers.validation import NetworkDriverValidator
 from netsim.network.limits.cpu_limits import find_smallest_node
 from netsim.network.model.entities import Model
 from netsim.network.model.ranking import can_host
-from netsim.scenario.instance_types import load_machine_catalog
+from netsim.scenario.instance_types import find_orderable_type, list_family, load_machine_catalog
 from netsim.scenario.key_paths import parse_key_path, split_last_key
 from netsim.scenario.loader import override_input, parse_input
 from netsim.scenario.overrides import to_yaml_text
@@ -446,17 +445,16 @@ def propose_larger_machine(scenario: Scenario, group: str, cores: int) -> Iterat
     """
     spec = scenario.nodes[group]
     catalog = load_machine_catalog()
-    if not (family := re.match(r"[^.]+\.|[^-]+-|\D+", spec.machine or "")):
+    if spec.machine is None:
         return
-    _, _, generation = family.string.partition("_")  # Azure names it last, as in `D4s_v6`.
+    # The successor of a type that cannot be ordered may also have its size.
+    least = spec.cores + (find_orderable_type(spec.machine) == spec.machine)
+    family = {name: catalog[name] for name in list_family(spec.machine)}
     sizes = {
         name: each["cores"].value
-        for name, each in catalog.items()
-        if name.startswith(family[0])
-        and name.partition("_")[2] == generation
-        and ("memory" not in each or parse_memory(each["memory"].value) >= (spec.memory or 0))
-        and "superseded_by" not in each
-        and each["cores"].value > spec.cores
+        for name, each in family.items()
+        if "memory" not in each or parse_memory(each["memory"].value) >= (spec.memory or 0)
+        if each["cores"].value >= least
     }
     if name := min(sizes, key=lambda x: (sizes[x] < cores, abs(sizes[x] - cores)), default=None):
         old, new = (NodeGroup.model_validate({"machine": each}) for each in (spec.machine, name))

@@ -63,6 +63,9 @@ class Limit(BaseModel):
     is_assumed: bool = Field(
         default=False, description="Whether the amount needed depends on an assumed pool size."
     )
+    is_max_guessed: bool = Field(
+        default=False, description="Whether the amount available is a guess about the provider."
+    )
 
     @property
     def title(self) -> Message:

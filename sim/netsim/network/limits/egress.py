@@ -97,8 +97,13 @@ def check_gateway_idle_timeout(model: Model) -> Iterator[Limit]:
         yield make_limit("gateway-idle", where, idle_s, max_s, flow.key_path, detail, fix)
 
 
-def estimate_silence_s(model: Model, flow: Flow, demand: ConnectionUsageEstimate) -> float | None:
-    """Return the mean silence on a connection to an external host, or None without requests."""
+def estimate_silence_s(
+    model: Model, flow: Flow, demand: ConnectionUsageEstimate, *, counts_pauses: bool = True
+) -> float | None:
+    """Return the mean silence on a connection to an external host, or None without requests.
+
+    Without `counts_pauses`, only the wait for a response counts.
+    """
     policy = flow.client.connection
     rps = demand.on_demand[1] if demand.on_demand else _compute_peak_rps(model, flow)
     if not rps:
@@ -109,7 +114,9 @@ def estimate_silence_s(model: Model, flow: Flow, demand: ConnectionUsageEstimate
     pause_ps = min([in_turn / rps * PS_PER_S, *filter(None, (policy.idle, policy.max_age))])
     spec = model.scenario.external.get(demand.member.name, ExternalSpec.defaults())
     probe_ps = policy.keepalive.interval if policy.keepalive else math.inf
-    return round(min(max(pause_ps, spec.response_time.mean), probe_ps) / PS_PER_S, 1)
+    return round(
+        min(max(counts_pauses * pause_ps, spec.response_time.mean), probe_ps) / PS_PER_S, 1
+    )
 
 
 def _compute_peak_rps(model: Model, flow: Flow) -> float:

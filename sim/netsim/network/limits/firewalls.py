@@ -1,4 +1,4 @@
-"""The limits of a provider's firewall: its idle timeout, its table and its packet rate."""
+"""The limits at the border of a provider's network: idle time, connections, rates and MTU."""
 
 from __future__ import annotations
 
@@ -11,27 +11,34 @@ from netsim.network.flows import find_stops, list_flows, share_by_node
 from netsim.network.limits.base import Limit, busiest_node_per_group, limit_rule, make_limit
 from netsim.network.limits.connections import estimate_connection_usage, peak_request_rate
 from netsim.network.limits.egress import estimate_silence_s
+from netsim.network.limits.nic_rates import BPS_PER_MBPS
 from netsim.network.limits.pools import estimate_held_connections
 from netsim.network.model.entities import OUTSIDE_ENDPOINT, Model
 from netsim.network.model.mtu_checks import INTERNET_MTU_BYTES
-from netsim.network.path.firewall import find_firewall_timeout_ps
+from netsim.network.path.firewall import find_idle_rule
 from netsim.network.path_builder import TCP_IP_HEADER_BYTES
+from netsim.scenario.instance_types import get_property, is_guessed
 
 
 @limit_rule
 def check_firewall_idle_timeout(model: Model) -> Iterator[Limit]:
     """Compare the mean silence on a connection with the shortest timeout of its senders' nodes."""
-    if not any(group.firewall.idle_timeout for group in model.scenario.nodes.values()):
+    if not any(
+        x.firewall.idle_timeout or x.public.idle_timeout for x in model.scenario.nodes.values()
+    ):
         return
     for demand in estimate_connection_usage(model):
         flow = demand.flow
         name = demand.member.name
         if flow is None or not flow.message_bytes[1:] or not model.scenario.is_external(name):
             continue
-        timeouts_ps = (find_firewall_timeout_ps(model, each, name) for each in flow.stops[0])
-        max_s = min(filter(None, timeouts_ps), default=0) / PS_PER_S
-        idle_s = estimate_silence_s(model, flow, demand)
-        if max_s and idle_s is not None:
+        rules = filter(None, (find_idle_rule(model, each, name) for each in flow.stops[0]))
+        rule = min(rules, default=None)
+        if rule is None:
+            continue
+        max_s = rule.timeout_ps / PS_PER_S
+        idle_s = estimate_silence_s(model, flow, demand, counts_pauses=not rule.reopens)
+        if idle_s is not None:
             where = f"{flow.source} -> {name}"
             detail = message("limit.firewall_idle", path=where, idle_s=idle_s, timeout_s=max_s)
             fix = message("limit.fix_firewall_idle")
@@ -66,7 +73,15 @@ def check_firewall_connections(model: Model) -> Iterator[Limit]:
             detail = message("limit.firewall_connections", node=node.name, used=used, max=maximum)
             path = ("nodes", node.group, "firewall", "connections")
             fix = message("limit.fix_firewall")
-            yield make_limit("firewall-connections", node.name, used, maximum, path, detail, fix)
+            limit = make_limit("firewall-connections", node.name, used, maximum, path, detail, fix)
+            is_own = model.scenario.get_input_at(path) is not None
+            is_guess = is_guessed(groups[node.group].machine, "connections") and not is_own
+            yield _mark_as_guess(limit) if is_guess else limit
+
+
+def _mark_as_guess(limit: Limit) -> Limit:
+    detail = message("limit.guessed", detail=limit.detail, key=limit.path)
+    return limit.model_copy(update={"detail": detail, "is_max_guessed": True})
 
 
 @limit_rule
@@ -92,3 +107,45 @@ def check_internet_packet_rate(model: Model) -> Iterator[Limit]:
             path = ("nodes", node.group, "firewall", "internet_pps")
             fix = message("limit.fix_firewall")
             yield make_limit("firewall-packets", node.name, used, maximum, path, detail, fix)
+
+
+@limit_rule
+def check_public_rate(model: Model) -> Iterator[Limit]:
+    """Compare each node's traffic with the internet, in its busier direction, with its limit."""
+    scenario = model.scenario
+    if not any(group.public.rate for group in scenario.nodes.values()):
+        return
+    rates = {name: peak_request_rate(load) for name, load in scenario.load.items()}
+    inbound, outbound = defaultdict[str, float](float), defaultdict[str, float](float)
+    for flow in list_flows(model):
+        is_served = flow.source == OUTSIDE_ENDPOINT
+        if not (is_served or scenario.uses_public_address(flow.member.name)):
+            continue
+        directions = (inbound, outbound) if is_served else (outbound, inbound)
+        for bps, size_bytes in zip(directions, flow.message_bytes, strict=False):
+            for name, share in _share_at_border(model, flow.stops).items():
+                bps[name] += 8 * size_bytes * flow.compute_rps(rates) * share
+    busier = {name: max(inbound[name], outbound[name]) for name in model.nodes}
+    for node, used_bps in busiest_node_per_group(model, busier):
+        max_bps = scenario.nodes[node.group].public.rate
+        if max_bps and used_bps:
+            detail = message(
+                "limit.public_rate", node=node.name, used_bps=used_bps, max_bps=max_bps
+            )
+            path = ("nodes", node.group, "public", "rate")
+            used, maximum = round(used_bps / BPS_PER_MBPS, 1), max_bps / BPS_PER_MBPS
+            fix = message("limit.fix_firewall")
+            yield make_limit("public-rate", node.name, used, maximum, path, detail, fix)
+
+
+@limit_rule
+def check_provider_mtu(model: Model) -> Iterator[Limit]:
+    """Find the groups whose MTU is above the largest that their provider's network carries."""
+    scenario = model.scenario
+    for name, group in scenario.nodes.items():
+        largest = get_property(group.machine, "max_mtu")
+        if largest and group.nic.mtu > largest.value:
+            mtu, path = group.nic.mtu, ("nodes", name, "nic", "mtu")
+            detail = message("limit.provider_mtu", group=name, used=mtu, max=largest.value)
+            limit = make_limit("provider-mtu", name, mtu, largest.value, path, detail)
+            yield limit.model_copy(update={"is_max_guessed": is_guessed(group.machine, "max_mtu")})

@@ -7,15 +7,18 @@ last router instead. A switch sends none, so the fabric and other nodes lose suc
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import NamedTuple
 
 from netsim.network.model.entities import (
+    OUTSIDE_ENDPOINT,
     DeployedNetwork,
     Model,
     SwarmNode,
     cached_per_swarm,
 )
 from netsim.network.model.mtu_checks import INTERNET_MTU_BYTES
+from netsim.scenario.call_graph import iter_clients
 from netsim.scenario.problems import PathTuple
 
 
@@ -46,13 +49,37 @@ def list_oversize_bridges(model: Model) -> list[OversizeBridge]:
         network = model.networks[name]
         if not network.driver.publishes_ports or network.spec.internal:
             continue
-        node = min((model.nodes[each] for each in counts), key=lambda x: x.effective_mtu_bytes)
+        nodes = (model.nodes[each] for each in counts)
+        if not _has_private_peers(model):
+            nodes = (view_from_internet(model, each) for each in nodes)
+        node = min(nodes, key=lambda x: x.effective_mtu_bytes)
         is_declared = name in model.scenario.networks
         path = ("networks", name, "mtu") if is_declared else ("swarm", "bridge_mtu")
         bridge = OversizeBridge(network, node, path)
         if bridge.mtu_bytes > node.effective_mtu_bytes:
             bridges.append(bridge)
     return bridges
+
+
+def view_from_internet(model: Model, node: SwarmNode) -> SwarmNode:
+    """Return a node with the MTU of its public interface."""
+    mtu_bytes = model.scenario.nodes[node.group].public.mtu
+    return replace(node, nic=node.nic.replace(mtu=mtu_bytes)) if mtu_bytes else node
+
+
+@cached_per_swarm
+def _has_private_peers(model: Model) -> bool:
+    """Return whether a container can talk through its bridge to a host of the private network."""
+    scenario = model.scenario
+    for _, _, client in iter_clients(scenario):
+        is_inside = getattr(client, "from_", "") != OUTSIDE_ENDPOINT
+        for target in client.to.members:
+            if scenario.is_external(target.name):
+                if not scenario.uses_public_address(target.name):
+                    return True
+            elif is_inside and target.node:
+                return True
+    return False
 
 
 def get_external_packet_bytes(network: DeployedNetwork, node: SwarmNode) -> int:

@@ -27,7 +27,7 @@ from netsim.network.model.entities import SwarmNode
 from netsim.network.model.fabric import check_rack_and_site_labels
 from netsim.network.model.problems import ModelProblems
 from netsim.scenario.file_scope import FileScope
-from netsim.scenario.instance_types import get_provider_mtu_bytes
+from netsim.scenario.instance_types import get_architecture, get_provider_mtu_bytes
 from netsim.scenario.problems import ScenarioError, format_yaml_value
 from netsim.scenario.schema.nodes import NicSpec
 from netsim.scenario.schema.root import Scenario
@@ -76,6 +76,7 @@ def build_nodes(scenario: Scenario, problems: ModelProblems) -> dict[str, SwarmN
                 group=group,
                 role=spec.role,
                 availability=spec.availability,
+                architecture=get_architecture(spec.machine),
                 cores=spec.cores,
                 profile=scale_to_cpu_socket_count(profile, spec.sockets),
                 nic=_as_virtual_nic(nic) if name in hypervisor_by_node else nic,

@@ -263,7 +263,7 @@ def matches_constraint(node: SwarmNode, constraint: str) -> bool:
     """Return whether a node satisfies a `KEY == VALUE` or `KEY != VALUE` constraint.
 
     Values are case-insensitive, and a missing label counts as empty. All nodes report Linux on
-    "x86_64", so "amd64" matches none of them, as in Docker.
+    "x86_64" or "aarch64", so "amd64" matches none of them, as in Docker.
     """
     key, _, rest = constraint.partition(" ")
     operator, _, value = rest.partition(" ")
@@ -272,7 +272,7 @@ def matches_constraint(node: SwarmNode, constraint: str) -> bool:
         "node.role": node.role,
         "node.hostname": hostname,
         "node.platform.os": "linux",
-        "node.platform.arch": "x86_64",
+        "node.platform.arch": node.architecture,
     }
     actual = known[key] if key in known else get_node_label_value(node, key)
     return (actual.casefold() == value.casefold()) == (operator == "==")

@@ -9,7 +9,7 @@ from functools import partial
 from netsim.network.devices import Host, Nic
 from netsim.network.linux.sysctl import has_tunnel_pmtu_discovery
 from netsim.network.linux.tcp import load_tcp_constants
-from netsim.network.model.bridge_mtus import depends_on_icmp
+from netsim.network.model.bridge_mtus import depends_on_icmp, view_from_internet
 from netsim.network.model.entities import (
     DeployedNetwork,
     Model,
@@ -85,6 +85,7 @@ def _build_path(
     `is_new` says whether the packet is the first of its connection.
     """
     network = model.networks[reachability.network]
+    route = _use_public_interface(model, reachability, route)
     visits = route.visits
     bridge = _find_receiving_bridge(model, reachability, is_reply=is_reply)
     path = PathBuilder(
@@ -122,12 +123,30 @@ def _build_path(
     return path.build()
 
 
+def _use_public_interface(
+    model: Model, reachability: Reachability, route: PacketRouteThroughDevices
+) -> PacketRouteThroughDevices:
+    """Give the node of a route to or from the internet the MTU of its public interface.
+
+    In the routing mesh, the smaller MTU of the tunnel between the nodes decides anyway.
+    """
+    is_at_border = any(visit.node is None for visit in route.visits)
+    is_private = reachability.external and not model.scenario.uses_public_address(
+        reachability.external
+    )
+    if route.entry or is_private or not is_at_border:
+        return route
+    visits = (x._replace(node=x.node and view_from_internet(model, x.node)) for x in route.visits)
+    return route._replace(visits=tuple(visits))
+
+
 def is_node_forwarding_packets(model: Model, node: SwarmNode) -> bool:
     """Return whether a node forwards packets, for the routing mesh or for its containers."""
     if any(port.mode == "ingress" for port in model.ports):
         return True
     return any(
-        task.node is node and set(task.networks) - {"host", "none"} for task in model.tasks.values()
+        task.node.name == node.name and set(task.networks) - {"host", "none"}
+        for task in model.tasks.values()
     )
 
 

@@ -34,6 +34,8 @@ title: >-
     "firewall-connections": "Connections at the firewall",
     "firewall-idle": "Idle time at the firewall (s)",
     "firewall-packets": "Packets per second from the internet",
+    "public-rate": "Traffic with the internet (Mbit/s)",
+    "provider-mtu": "MTU at the provider",
     "ipsec-packets": "IPsec packets per second",
     "service-name": "Service name without a record",
     "split-subnets": "VIPs across subnets",
@@ -188,10 +190,13 @@ firewall_idle: >-
   forgets them after {{ timeout_s | duration }}, and then drops their packets.
 fix_firewall_idle: >-
   Send TCP keepalives, or close idle connections, before that timeout. If your firewall has another, set the
-  nodes' firewall.idle_timeout.
+  nodes' firewall.idle_timeout or public.idle_timeout.
 firewall_connections: >-
   {{ node }} has {{ used | plural("open connection") }} with external hosts, and the provider's firewall tracks {{ max | number }}.
 firewall_packets: "{{ node }} gets {{ used | number }} packets/s from the internet, and the provider accepts {{ max | number }}."
+public_rate: "{{ node }} exchanges {{ used_bps | bit_rate }} with the internet, and the provider allows {{ max_bps | bit_rate }}."
+provider_mtu: "{{ group }} has an MTU of {{ used | number }}, but the provider's network carries at most {{ max | number }} bytes."
+guessed: "{{ detail }} That limit is a guess: set {{ key }}, or null if it does not apply."
 fix_firewall: Spread the external traffic over more nodes.
 ipsec_packets: >-
   {{ sender }} sends {{ used | number }} encrypted packets/s to {{ receiver }}, and IPsec has sequence numbers for

@@ -62,7 +62,7 @@ socket_keepalive: >-
   has no effect.
 public_addresses: >-
   No NAT gateway is given, so each node is assumed to reach {{ services | listed(limit=3) }} from its own
-  public address, with all ports and no idle timeout.
+  public address, with all ports.
 fix_public_addresses: 'If there is one, add "outside: {nat_gateway: {{ preset or "{ports_per_node: N}" }}}".'
 nat_gateway: >-
   The NAT gateway has {{ ports | plural("port") }} for each {{ "node and " if per_node }}destination, and reuses

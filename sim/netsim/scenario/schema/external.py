@@ -10,7 +10,9 @@ from netsim.scenario.schema.call_limits import MAX_CALLS, TokenBucket
 from netsim.scenario.schema.distributions import ZERO_DURATION, RandomDuration
 from netsim.scenario.schema.effects import Effect, declare_key
 from netsim.scenario.schema.types import (
+    BitsPerSecond,
     DurationPs,
+    Mtu,
     PositiveDurationPs,
     PricePerVolume,
     RatePerSecond,
@@ -163,6 +165,12 @@ class FirewallSpec(SchemaModel):
         description="Time without traffic after which it drops the packets of a connection to an "
         "external service, even a private one. Use `null` if your rules leave these untracked.",
     )
+    reopens: StrictBoolean = declare_key(
+        Effect.STEADY,
+        default=False,
+        description="The node's next packet restores a forgotten connection, as on Google Cloud. "
+        "An idle pool then works, and only a response that comes after `idle_timeout` is lost.",
+    )
     connections: Annotated[int, make_integer_range_parser(1, 10**9)] | None = declare_key(
         Effect.STEADY,
         default=None,
@@ -172,6 +180,29 @@ class FirewallSpec(SchemaModel):
         Effect.STEADY,
         default=None,
         description="Packet rate that it accepts from the internet for each node.",
+    )
+
+
+class PublicNetworkSpec(SchemaModel):
+    """A node's way to the internet, where it differs from the network between the nodes.
+
+    Its defaults come from `machine`. Calls through `outside.nat_gateway` do not use it.
+    """
+
+    rate: BitsPerSecond | None = declare_key(
+        Effect.STEADY,
+        default=None,
+        description="Bandwidth to and from the internet. A mean load above it fails the run, but "
+        "the simulated packets move at the rate of `nic`. Default: no separate limit.",
+    )
+    mtu: Mtu | None = declare_key(
+        Effect.STEADY, default=None, description="MTU toward the internet. Default: `nic.mtu`."
+    )
+    idle_timeout: PositiveDurationPs | None = declare_key(
+        Effect.STEADY,
+        default=None,
+        description="Time without traffic after which the public address drops the packets of a "
+        "connection to a service on the internet. `firewall.idle_timeout` applies too.",
     )
 
 

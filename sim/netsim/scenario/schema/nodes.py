@@ -15,7 +15,7 @@ from netsim.scenario.engine_versions import (
 from netsim.scenario.instance_types import apply_machine_defaults, load_machine_catalog
 from netsim.scenario.problems import suggest_valid_names
 from netsim.scenario.schema.effects import Effect, declare_key
-from netsim.scenario.schema.external import FirewallSpec, ResolverSpec
+from netsim.scenario.schema.external import FirewallSpec, PublicNetworkSpec, ResolverSpec
 from netsim.scenario.schema.sysctls import NodeSysctls
 from netsim.scenario.schema.types import (
     NONEMPTY_STRING_SCHEMA,
@@ -272,7 +272,8 @@ class NodeGroup(SchemaModel):
             default=None,
             description="Instance type, such as `aws/c5.xlarge`. Supplies the defaults "
             "for `cores`, "
-            "`memory`, `nic`, `resolver`, `firewall` and `price`. See docs/machines.md.",
+            "`memory`, `nic`, `public`, `resolver`, `firewall` and `price`. A new one from `--set` or "
+            "`extends` replaces the hardware that was written before. See docs/machines.md.",
         )
     )
     role: Annotated[str, choice("worker", "manager")] = declare_key(
@@ -344,6 +345,11 @@ class NodeGroup(SchemaModel):
         Effect.STEADY,
         default=NicSpec.defaults(),
         description="Network interface of each node.",
+    )
+    public: PublicNetworkSpec = declare_key(
+        Effect.STEADY,
+        default=PublicNetworkSpec.defaults(),
+        description="Rate, MTU and idle timeout of each node toward the internet.",
     )
     resolver: ResolverSpec = declare_key(
         Effect.STEADY,

@@ -615,6 +615,10 @@ class Scenario(SchemaModel):
         """Return whether a name is `outside`, or an external service that is not private."""
         return not self.external[name].private if name in self.external else name == "outside"
 
+    def uses_public_address(self, name: str) -> bool:
+        """Return whether the nodes call an external service from their own public addresses."""
+        return self.is_on_internet(name) and self.outside.nat_gateway is None
+
     def get_external_rtt_ps(self, name: str) -> int:
         """Return the round-trip time to an external service, or else to `outside`."""
         rtt_ps = self.external[name].rtt if name in self.external else None

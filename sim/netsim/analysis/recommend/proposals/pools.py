@@ -177,6 +177,7 @@ def propose_tcp_keepalive(cause: Diagnosis) -> Iterator[ScenarioChange]:
     if cause.code in ("gateway_timeout", "firewall_timeout"):
         names = list(dict.fromkeys(str(path[1]) for path in cause.calls))
         timeouts_ps = [group.firewall.idle_timeout for group in scenario.nodes.values()]
+        timeouts_ps += (group.public.idle_timeout for group in scenario.nodes.values())
         timeouts_ps.append(gateway.idle_timeout if gateway else None)
         seconds = max(1, min(filter(None, timeouts_ps), default=0) // PS_PER_S // 2)
     elif scenario.duration < seconds * PS_PER_S and cause.code != "ipvs_timeout":

@@ -16,7 +16,7 @@ from netsim.network.path.dns import (
     compute_dns_lookup_cost,
     load_dns_constants,
 )
-from netsim.network.path.firewall import find_firewall_timeout_ps
+from netsim.network.path.firewall import find_idle_rule
 from netsim.network.path.frame_addresses import find_container_addresses
 from netsim.network.path.reachability import Reachability, uses_node_address
 from netsim.scenario.call_graph import list_broker_queues
@@ -163,15 +163,13 @@ def build_source_columns(
         hashes[node] = builder.int_lists.add(
             [flow_tables.hash_connection_destination(x, first.target, reach, "") for x in owners]
         )
+    rules = [find_idle_rule(topology.model, x.source, first.target.name) for x in replicas]
     return {
         "shared_routes_group_id": [groups[node] for node in nodes],
         "ipvs_service_list_offset": [services[node] for node in nodes],
         "destination_hashes_offset": [hashes[node] for node in nodes],
-        "firewall_idle_ps": [
-            find_firewall_timeout_ps(topology.model, client.source, first.target.name)
-            or tables.NEVER
-            for client in replicas
-        ],
+        "firewall_idle_ps": [rule.timeout_ps if rule else tables.NEVER for rule in rules],
+        "firewall_reopens": [bool(rule and rule.reopens) for rule in rules],
         "source_address": [
             flow_tables.get_source_address(client.source, reach.network) for client in replicas
         ],

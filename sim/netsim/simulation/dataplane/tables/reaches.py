@@ -47,5 +47,6 @@ class Reach(Row):
     keeps_idle_window: int  # Whether tcp_slow_start_after_idle is off.
     vip_neighbor_expiry_ps: Ps  # When it forgets the MAC address of a removed VIP. Otherwise 0.
     firewall_idle_ps: Ps  # The silence after which the provider drops a connection, or `NEVER`.
+    firewall_reopens: int  # Whether the client's next packet restores such a connection.
     network_index: int  # Its position among the model's networks.
     active_since_ps: Ps  # When the source began to send, or `-NEVER` if before the run.

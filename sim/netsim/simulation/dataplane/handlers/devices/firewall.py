@@ -3,10 +3,10 @@
 from netsim.simulation.dataplane.tables import NEVER, ConnectionRow, RunState
 
 
-def has_forgotten(run: RunState, conn: ConnectionRow) -> bool:
-    """Return whether a connection has been silent for too long. It then stays silent."""
+def has_forgotten(run: RunState, conn: ConnectionRow, *, is_inbound: bool) -> bool:
+    """Return whether a segment is dropped, because its connection has been silent for too long."""
     timeout_ps = run.reaches[conn.reach_id].firewall_idle_ps
-    if timeout_ps == NEVER:
+    if timeout_ps == NEVER or (run.reaches[conn.reach_id].firewall_reopens and not is_inbound):
         return False
     last_ps = max(conn.client_socket.last_received_ps, conn.server_socket.last_received_ps)
     if last_ps == -NEVER:

@@ -101,7 +101,9 @@ def try_deliver_segment(run: RunState, skb: Skb) -> bool:
     """
     stream = run.tcp_streams[skb.owner_id]
     conn = run.connections[stream.connection_id]
-    if conn.server_id == NULL_ROW_INDEX and firewall.has_forgotten(run, conn):
+    if conn.server_id == NULL_ROW_INDEX and firewall.has_forgotten(
+        run, conn, is_inbound=stream.is_server_to_client != 0
+    ):
         note_connection_drop(run, conn, Reason.FIREWALL_IDLE)
     elif nat_gateway.get_flow_id(run, conn) and not nat_gateway.pass_segment(run, conn):
         if run.outside.gateway_resets_idle and not stream.is_server_to_client:
