@@ -93,6 +93,7 @@ nodes:
             "NodeGroup": "Node group",
             "ResolverSpec": "Resolver",
             "FirewallSpec": "Firewall",
+            "PublicNetworkSpec": "Public network",
             "NodeSysctls": "Node sysctls",
             "NicSpec": "NIC",
             "BondSpec": "Bond",

@@ -212,7 +212,7 @@ def test_second_import_keeps_a_deleted_entry_and_adds_those_of_a_new_service(
 
     scenario = loads(second, source=str(tmp_path / "scenario.yaml"))
     assert kept == ["load"]
-    assert {each.subject for each in scenario.assumptions} == {"node", "web", "api"}
+    assert {each.subject for each in scenario.assumptions} == {"node", "web", "api", "rtt"}
 
 
 @pytest.mark.parametrize(

@@ -144,3 +144,71 @@ def test_patch_goes_to_the_file_that_sets_the_value(write, service, file):
 
     assert [Path(x).name for x in edited.texts if edited.texts[x] != patcher.texts[x]] == [file]
     assert edited.scenario.services[service].replicas == 6
+
+
+@pytest.mark.parametrize(
+    ("text", "is_refused"),
+    [
+        ("nodes: {boxs: {count: 1}}", True),
+        ("services: {wbe: {replicas: 1}}", True),
+        ("services: {Web: {replicas: 1}}", True),
+        ("load: {user: {from: outside, to: 'web:80', rate: 1/s}}", True),
+        ("nodes: {boxs: {count: 1}, box: {}}", False),
+        ("nodes: {box2: {count: 1}, box-b: {count: 1}}", False),
+        ("services: {web-canary: {}, wiki: {}}", False),
+    ],
+)
+def test_misspelled_name_of_an_inherited_entry_is_refused(write, text, is_refused):
+    path = write("own.yaml", f"extends: base.yaml\n{text}")
+
+    if is_refused:
+        assert list_problems(path) == [("own.yaml", 2, "BAD_PATH")]
+    else:
+        assert netsim.load(path).nodes["box"].count == 3
+
+
+@pytest.mark.parametrize(("value", "workers"), [("", 4), ("null", 10_000), ("~", 10_000)])
+def test_only_a_written_null_removes_a_key(write, value, workers):
+    path = write("own.yaml", f"extends: base.yaml\nservices:\n  web:\n    work: {value}\n")
+
+    assert netsim.load(path).services["web"].work.workers == workers
+
+
+@pytest.mark.parametrize(
+    ("keys", "expected"),
+    [
+        ({"machine": "hetzner/cpx22"}, (2, 400e6, 1400)),
+        ({"machine": "hetzner/cpx22", "cores": 3}, (3, 400e6, 1400)),
+        ({"cores": 3, "machine": "hetzner/cpx22"}, (3, 400e6, 1400)),
+        ({"machine": "aws/m8i.large"}, (16, 1e9, 1400)),
+    ],
+)
+def test_new_machine_replaces_the_hardware_in_a_file_and_with_set(write, keys, expected):
+    own = "machine: aws/m8i.large, cores: 16, nic: {rate: 1Gbit, mtu: 1400}"
+    base = write("base.yaml", BASE.replace("count: 3", own))
+    extended = write("own.yaml", f"extends: base.yaml\nnodes: {{box: {keys}}}")
+    options = {f"nodes.box.{key}": value for key, value in keys.items()}
+
+    groups = [each.nodes["box"] for each in (netsim.load(extended), netsim.load(base, options))]
+
+    assert [(x.cores, x.nic.rate, x.nic.mtu) for x in groups] == [expected] * 2
+
+
+def test_null_turns_off_the_limit_of_a_machine_in_a_file_and_with_set(write):
+    own = "machine: gcp/n4-standard-2, firewall: {idle_timeout: 1m}"
+    base = write("base.yaml", BASE.replace("count: 3", own))
+    text = "extends: base.yaml\nnodes: {box: {firewall: {idle_timeout: null}}}"
+
+    from_file = netsim.load(write("own.yaml", text))
+    from_option = netsim.load(base, {"nodes.box.firewall.idle_timeout": None})
+
+    assert [x.nodes["box"].firewall.idle_timeout for x in (from_file, from_option)] == [None] * 2
+
+
+@pytest.mark.parametrize(("replicas", "codes"), [(2, ["cpu-without-requests"]), (0, [])])
+def test_cpu_time_in_a_file_needs_requests(write, replicas, codes):
+    text = f"extends: base.yaml\nservices: {{side: {{replicas: {replicas}, work: {{cpu: 9ms}}}}}}"
+
+    findings = netsim.load(write("own.yaml", text)).findings
+
+    assert [each.code for each in findings if each.verdict_effect != "none"] == codes

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 from collections.abc import Mapping
 from functools import partial
 from pathlib import Path
@@ -18,6 +19,7 @@ from netsim.cli.output import print_result, write_output
 
 if TYPE_CHECKING:
     from netsim.importers.stack.importer import ImportedStack
+    from netsim.scenario.overrides import Overrides
 
 
 def import_scenario(
@@ -36,11 +38,21 @@ def import_scenario(
     zones: options.ZonesOption = None,
     labels: options.LabelOption = None,
     load: Annotated[
-        str | None,
+        list[str] | None,
         declare_option(
             "--load LOAD",
             "Total request rate, such as 50/s, or a multiple of the default rate, such as 2x. "
-            "Default: the rate in --requests, if given; otherwise, netsim assumes a rate.",
+            "Or repeat SERVICE=RATE, such as api=40/s, for one workload to each service that "
+            "users call. Default: the rate in --requests, if given; otherwise, netsim assumes a "
+            "rate.",
+            SCENARIO_HELP_HEADING,
+        ),
+    ] = None,
+    sessions: Annotated[
+        list[str] | None,
+        declare_option(
+            "--sessions SERVICE=COUNT",
+            "Websockets that users keep open to a service, such as chat=400. Repeatable.",
             SCENARIO_HELP_HEADING,
         ),
     ] = None,
@@ -87,6 +99,7 @@ def import_scenario(
     Examples:
         netsim import docker-stack.yml --nodes 3x4 --load 200/s -o scenario.yaml
         netsim import shop=shop.yml blog=blog.yml --nodes app=9xaws/c5.xlarge --zones 3 -o s.yaml
+        netsim import stack.yml --load web=20/s --load api=40/s --sessions chat=400 -o s.yaml
         netsim import --live --host ssh://manager-1 --requests access.log -o swarm.yaml
         netsim import docker-stack.yml --traces traces.jsonl -o scenario.yaml
     """
@@ -96,6 +109,7 @@ def import_scenario(
     from netsim.importers.live.inspect_files import import_inspect_files, is_inspect_file
     from netsim.importers.live.load import apply_traffic
     from netsim.importers.live.recording import read_recording
+    from netsim.importers.stack.given_loads import set_service_loads
     from netsim.importers.stack.importer import import_stack
     from netsim.importers.traces.files import is_trace_file
     from netsim.importers.traces.importer import import_traces
@@ -118,8 +132,10 @@ def import_scenario(
         raise UsageError("--nodes cannot be used with --live or a recording, which list the nodes")
     if managers and not files:
         raise UsageError("--managers needs stack files")
-    given = options.parse_overrides(None, None, None, nodes, cpu_times, managers, zones, labels)
-    load_factor, load_rps = options.parse_load(load)
+    given = options.parse_overrides(None, None, load, nodes, cpu_times, managers, zones, labels)
+    load_rps = given.load_rps
+    counts = dict(map(_parse_sessions, sessions or ()))
+    _check_service_loads(given, is_measured=bool(swarm_count or traces or requests))
 
     source = live.TrafficSource(requests, log_format, prometheus_url)
     if swarm_count:
@@ -164,8 +180,9 @@ def import_scenario(
     assert imported is not None
 
     _set_cpu_times(imported, given.set)
-    if load_factor != 1:
-        imported.draft.scale_load(load_factor)
+    if given.load != 1:
+        imported.draft.scale_load(given.load)
+    set_service_loads(imported, given.service_rps, counts)
     edited = [] if out is None else _write_scenario(imported, out)
     print_result(
         lambda: json.dumps(imported.to_dict(render), indent=1, ensure_ascii=False),
@@ -177,6 +194,22 @@ def import_scenario(
         output_format,
         quiet=quiet and out is not None,
     )
+
+
+def _check_service_loads(given: Overrides, *, is_measured: bool) -> None:
+    """Raise `UsageError` if `--load SERVICE=RATE` is not the only source of the request rates."""
+    if given.service_rps and (is_measured or given.load_rps or given.load != 1):
+        raise UsageError(
+            "--load SERVICE=RATE gives the whole load, so leave out the total, and any "
+            "--requests, --traces or measured swarm"
+        )
+
+
+def _parse_sessions(text: str) -> tuple[str, int]:
+    name, _, count = text.partition("=")
+    if not re.fullmatch(r"[1-9][0-9]{0,6}", count):
+        raise UsageError(f'--sessions {text} needs a service and a count, such as "{name}=400"')
+    return name, int(count)
 
 
 def _set_cpu_times(imported: ImportedStack, values: Mapping[str, object]) -> None:

@@ -472,6 +472,13 @@ stack:
     fix: Add the placement constraint node.role == manager.
 
 scenario:
+  rejected-pings:
+    title: gRPC server may reject the client's pings
+    verdict_effect: prevents_pass
+    needs_requests: true
+    harm: lasting_outage
+    why: By default, a gRPC server accepts one ping in five minutes while it sends nothing. At the third that comes too early, it closes the connection, and its calls fail. That is not simulated.
+    fix: Let the server permit such pings, and state that as `client_options.permit_keepalive_time`.
   unmet-need:
     title: Service needs one that has no address
     verdict_effect: fails

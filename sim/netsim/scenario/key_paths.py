@@ -100,7 +100,8 @@ def find_misspelled_name(name: str, existing: Collection[str]) -> str | None:
     closest = find_closest_name(name, unrelated)
     if closest is None:
         return None
-    first, second = _fold(name), _fold(closest)
+    first = _fold(name)
+    second = _fold(closest)
     is_alike = SequenceMatcher(None, first, second).ratio() >= MIN_MISSPELLING_SIMILARITY
     return closest if is_alike or sorted(first) == sorted(second) else None
 

@@ -42,6 +42,7 @@ from netsim.scenario.named_files import check_named_files, iter_named_files
 from netsim.scenario.node_selectors import resolve_node_selectors
 from netsim.scenario.not_modeled import find_unmodeled_features
 from netsim.scenario.overrides import Overrides
+from netsim.scenario.pings import find_rejected_pings
 from netsim.scenario.problems import Problem, ScenarioError, format_yaml_value
 from netsim.scenario.proxy_sizes import inherit_proxy_sizes
 from netsim.scenario.queues import find_delivery_risks, point_publish_calls_at_brokers
@@ -216,6 +217,7 @@ def parse_scenario(
         *find_unused_sentinels(scenario),
         *find_misleading_client_defaults(scenario),
         *find_idle_races(scenario),
+        *find_rejected_pings(scenario),
         *find_server_timeouts(scenario),
         *find_ineffective_schedulers(scenario),
     ]

@@ -24,6 +24,7 @@ from netsim.core.units import format_exact_duration, parse_duration
 from netsim.scenario.call_graph import get_call_graph
 from netsim.scenario.calls import replace_targets, transform_calls, transform_endpoints
 from netsim.scenario.problems import PathTuple, Problem, ScenarioError, format_key_path
+from netsim.scenario.process_pools import fit_pools_to_processes
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.queues import compute_consumer_queue_defaults
 from netsim.scenario.replica_sets import (
@@ -79,7 +80,7 @@ def apply_presets(scenario: Scenario) -> Scenario:
             else []
         )
     result._presets = tuple(applied)
-    return result if applied else scenario
+    return fit_pools_to_processes(result if applied else scenario)
 
 
 def apply_connection_limits(scenario: Scenario) -> Scenario:

@@ -191,15 +191,17 @@ def test_ranges_of_the_guesses_give_that_of_the_max_load(ideal_shop: Path) -> No
 
 
 @pytest.mark.usefixtures("range_of_guesses")
-@pytest.mark.parametrize(("load", "limits_s"), [(1.9, []), (2.5, [0.016])])
-def test_pass_names_the_cpu_time_that_would_fill_the_nodes(
-    ideal_shop: Path, load: float, limits_s: list[float]
+@pytest.mark.parametrize(
+    ("load", "status", "limits_s"), [(1.9, "pass", []), (2.5, "inconclusive", [0.016])]
+)
+def test_pass_is_withheld_if_twice_the_guessed_cpu_time_would_fill_the_nodes(
+    ideal_shop: Path, load: float, status: str, limits_s: list[float]
 ) -> None:
     append(ideal_shop, GUESSED_CPU)
 
     result = answer(ideal_shop, load, effort="verdict")
 
-    assert result.status == "pass"
+    assert result.status == status
     assert [x.params["limit"] for x in result.summary.conditions] == pytest.approx(limits_s)
 
 

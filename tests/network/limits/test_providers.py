@@ -2,9 +2,11 @@
 
 import pytest
 
-from netsim.analysis.hardware.catalog import MachineType
+from netsim.analysis.hardware.catalog import MachineType, load_machine_types
+from netsim.analysis.hardware.offers import offer_growth
 from netsim.analysis.inputs.loading import loads
 from netsim.network.path.routes import build_link_specs_by_resource_name
+from netsim.results.findings import collect_findings
 from netsim.scenario.schema.nodes import NodeGroup
 from tests.helpers import simulate_with_log
 from tests.network.limits.helpers import find_limit, find_limits, model_of, usage
@@ -133,3 +135,103 @@ def test_own_key_of_the_firewall_keeps_the_others_of_the_type():
     )
 
     assert (group.firewall.connections, group.firewall.idle_timeout) == (5, 600 * 10**12)
+
+
+PUBLIC = CLOUD.replace("private: true, ", "")
+LATE = "response_time: 11m"
+
+
+@pytest.mark.parametrize(
+    ("text", "machine", "service", "is_exceeded"),
+    [
+        (CLOUD, "gcp/n4-standard-2", "", False),
+        (CLOUD, "gcp/n4-standard-2", LATE, True),
+        (CLOUD, "aws/m8i.large", "", True),
+        (CLOUD, "azure/D4s_v5", LATE, False),
+        (PUBLIC, "azure/D4s_v5", LATE, True),
+        (PUBLIC, "azure/D4s_v5", "", True),
+        (PUBLIC + "outside: {nat_gateway: {ports: 1000}}", "azure/D4s_v5", LATE, False),
+    ],
+)
+def test_each_provider_forgets_other_idle_connections(text, machine, service, is_exceeded):
+    pool = "connection: {pool: 20, min_size: 20}"
+
+    limits = find_limits(text % (f"machine: {machine}", service, "", pool, "1/m"), "firewall-idle")
+
+    assert any(each.usage > 1 for each in limits) == is_exceeded
+
+
+@pytest.mark.parametrize(("text", "used_mbps"), [(PUBLIC, 600), (CLOUD, 2.5)])
+def test_only_traffic_with_the_internet_has_the_public_rate(text, used_mbps):
+    """The users' responses of 2 kB make up 2.5 Mbit/s, and those of the call 600."""
+    text %= ("machine: ovh/c3-8", "", "", "response_size: 500kB", "150/s")
+
+    limit = find_limit(text, "public-rate")
+
+    assert model_of(text).nodes["node-1"].nic.rate == 4 * 10**9
+    assert (limit.used, limit.max) == (pytest.approx(used_mbps, abs=1), 500)
+
+
+@pytest.mark.parametrize(("text", "is_too_large"), [(PUBLIC, False), (CLOUD, True)])
+def test_bridge_fits_the_public_interface_of_hetzner(text, is_too_large):
+    text %= ("machine: hetzner/ccx23", "", "", "response_size: 20kB", "1/s")
+
+    assert bool(find_limits(text, "bridge-mtu")) == is_too_large
+
+
+@pytest.mark.parametrize(
+    ("machine", "effects"),
+    [("aws/m7g.large", []), ("gcp/n4-standard-2", ["fails"]), ("azure/D4s_v6", ["prevents_pass"])],
+)
+def test_jumbo_frames_need_a_provider_that_carries_them(machine, effects):
+    model = model_of(CLOUD % (f"machine: {machine}, nic: {{mtu: 9000}}", "", "", "", "1/s"))
+
+    assert [
+        x.verdict_effect for x in collect_findings(model) if x.code == "provider-mtu"
+    ] == effects
+
+
+def test_optional_firewall_of_hetzner_is_a_guess():
+    text = """nodes: {node: {role: manager, machine: hetzner/ccx33}}
+services: {web: {ports: ["80:80"]}}
+load: {users: {from: outside, to: "web:80", sessions: 100000}}"""
+
+    findings = collect_findings(model_of(text))
+
+    assert [x.verdict_effect for x in findings if x.code == "firewall-connections"] == [
+        "prevents_pass"
+    ]
+
+
+def test_graviton_meets_a_constraint_on_its_architecture():
+    model = model_of("""nodes: {m: {role: manager}, arm: {machine: aws/c8g.large}}
+services: {web: {replicas: 2, placement: {constraints: [node.platform.arch == aarch64]}}}""")
+
+    assert set(model.placement["web"]) == {"arm-1"}
+
+
+@pytest.mark.parametrize(
+    ("machine", "offered", "left_out"),
+    [
+        ("hetzner/cx33", "hetzner/cpx32", "hetzner/cx43"),
+        ("aws/m7i.large", "aws/c8a.large", "aws/c8g.large"),
+        ("aws/m7g.large", "aws/c8g.large", "aws/c8a.large"),
+    ],
+)
+def test_catalog_has_the_types_that_can_be_ordered_for_the_same_images(machine, offered, left_out):
+    types, _ = load_machine_types(None, NodeGroup.model_validate({"machine": machine}))
+
+    assert {each.name for each in types} & {offered, left_out} == {offered}
+
+
+def test_group_whose_type_cannot_be_ordered_grows_on_its_successor():
+    scenario = model_of(
+        "nodes: {m: {role: manager}, app: {count: 2, machine: hetzner/cx33}}"
+    ).scenario
+    today = scenario.nodes["app"]
+
+    offers = [x for x in offer_growth(scenario)[0]["app"] if x.nodes == 3]
+
+    assert {each.get_spec(today).machine for each in offers} == {
+        f"hetzner/cpx{size}" for size in (32, 42, 52, 62)
+    }

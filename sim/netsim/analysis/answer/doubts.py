@@ -34,10 +34,11 @@ MAX_NAMED_GUESSES = 2
 
 
 class NamedGuess(NamedTuple):
-    """What netsim has guessed, and the option or the line with which the user settles that."""
+    """What netsim has guessed, the option that states it, and its entry under `assumed`, if any."""
 
     claim: Message
-    remedy: Message
+    option: str
+    entry: str | None = None
 
 
 class Doubt(NamedTuple):
@@ -161,7 +162,7 @@ def _iter_higher_limits(scenario: Scenario) -> Iterator[Doubt]:
         path = ("nodes", name, "nic", "rate")
         if is_guessed(group.machine, "rate") and scenario.get_input_at(path) is None:
             claim = message("guess.rate", machine=group.machine, rate_bps=group.nic.rate)
-            named.append(NamedGuess(claim, _name_remedy(scenario, path, "RATE")))
+            named.append(NamedGuess(claim, f"--set {format_key_path(path)}=RATE"))
             options[format_key_path(path)] = get_uncapped_rate()
     if named:
         yield Doubt(named, options=options)
@@ -193,7 +194,8 @@ def name_estimate(scenario: Scenario, guess: Assumption) -> NamedGuess:
     """Describe a guessed CPU time, rate, round trip or size of the nodes."""
     name = name_subject(scenario, guess)
     if _is_node_size(guess):
-        claim, option = message("guess.nodes", count=len(scenario.node_names())), "--nodes"
+        claim = message("guess.nodes", count=len(scenario.node_names()))
+        option = "--nodes"
     elif is_rate(guess):
         rps = compute_guessed_rps(scenario, guess)
         claim = message("guess.about", service=name, value=rps, is_rate=True)
@@ -205,22 +207,22 @@ def name_estimate(scenario: Scenario, guess: Assumption) -> NamedGuess:
         time_s = parse_duration(guess.value) / PS_PER_S
         claim = message("guess.about", service=name, value=time_s, is_rate=False)
         option = f"--cpu {name}=TIME"
-    key = find_assumed_key(scenario, guess.path)
-    return NamedGuess(claim, message("guess.remedy", key=key, option=option))
+    return NamedGuess(claim, option, find_assumed_key(scenario, guess.path))
 
 
 def _name_choice(scenario: Scenario, path: PathTuple, value: str) -> NamedGuess:
-    claim = message("guess.choice", key=format_key_path(path), value=value)
-    return NamedGuess(claim, _name_remedy(scenario, path, "VALUE"))
+    key = format_key_path(path)
+    claim = message("guess.choice", key=key, value=value)
+    return NamedGuess(claim, f"--set {key}=VALUE", find_assumed_key(scenario, path))
 
 
-def _name_remedy(scenario: Scenario, path: PathTuple, placeholder: str) -> Message:
-    option = f"--set {format_key_path(path)}={placeholder}"
-    return message("guess.remedy", key=find_assumed_key(scenario, path), option=option)
-
-
-def explain_doubt(guesses: Sequence[NamedGuess]) -> Message:
+def explain_doubt(guesses: Sequence[NamedGuess], *, is_pass: bool) -> Message:
     """Return the reason of an inconclusive check that rests on these guesses."""
     named = guesses[:MAX_NAMED_GUESSES]
-    claims = [each.claim for each in named]
-    return message("implicit.depends_on_guess", claims=claims, remedies=[x.remedy for x in named])
+    return message(
+        "implicit.rests_on_guess",
+        conditions=[each.claim for each in named],
+        options=[f"`{each.option}`" for each in named],
+        entries=[f"`{each.entry}`" for each in named if each.entry],
+        is_pass=is_pass,
+    )

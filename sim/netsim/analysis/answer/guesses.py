@@ -103,7 +103,8 @@ def _decides(answer: Answer, evidence: Evidence, doubt: Doubt) -> bool:
 
 
 def _withhold(answer: Answer, other: Status, guesses: Sequence[NamedGuess]) -> bool:
-    verdict = judge_guess(answer.verdict, other, explain_doubt(guesses))
+    reason = explain_doubt(guesses, is_pass=other == "fail")
+    verdict = judge_guess(answer.verdict, other, reason)
     if verdict:
         answer.verdict[:] = verdict
     return verdict is not None
@@ -195,8 +196,9 @@ def _iter_entry_conditions(scenario: Scenario) -> Iterator[_Condition]:
             service = scenario.load[name].to.short_label
             text = message("guess.below", service=service, limit=max_rps, is_rate=True)
             claim = message("guess.about", service=service, value=rates[name], is_rate=True)
-            remedy = message("guess.remedy", key=None, option=f"--load {service}=N/s")
-            yield _Condition(max_rps / rates[name], text, NamedGuess(claim, remedy))
+            yield _Condition(
+                max_rps / rates[name], text, NamedGuess(claim, f"--load {service}=N/s")
+            )
 
 
 def _has_estimates(scenario: Scenario) -> bool:

@@ -28,6 +28,7 @@ from netsim.scenario.key_paths import parse_key_path, split_last_key
 from netsim.scenario.loader import override_input, parse_input
 from netsim.scenario.overrides import to_yaml_text
 from netsim.scenario.problems import PathTuple, ScenarioError, format_key_path
+from netsim.scenario.process_pools import fit_pools_to_processes
 from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.replace import iter_values_along_key_path, replace_values
 from netsim.scenario.safety import (
@@ -141,6 +142,8 @@ class ScenarioChange(NamedTuple):
         }
         changed = replace_values(scenario, {**unknown_prices, **self.values_by_key_path})
         changed = override_input(changed, self.cli_overrides)
+        if any("work" in path for path in self.values_by_key_path):
+            changed = fit_pools_to_processes(changed)
         has_new_pool = any("connection" in path for path in self.values_by_key_path)
         return apply_connection_limits(changed) if has_new_pool else changed
 

@@ -1,4 +1,7 @@
-description: a gRPC channel with the defaults of the gRPC specification
+description: a gRPC channel with the defaults of the gRPC specification, as in Go and Java
+# A server closes the connection at the third ping that comes too early, unless it has sent data
+# since (handlePing in grpc-go; measured with grpc-js).
+strikes_out: true
 options:
   lb_policy: {type: [pick_first, round_robin], default: pick_first}
   keepalive_time: {type: duration}
@@ -7,7 +10,8 @@ options:
   max_reconnect_backoff: {type: duration, default: 120s}
   dns_min_time_between_resolutions: {type: duration, default: 30s}
   wait_for_ready: {type: flag, default: false}
-  # These two are settings of the server.
+  # These three are settings of the server.
+  permit_keepalive_time: {type: duration, default: 5m}
   max_connection_age: {type: duration}
   max_concurrent_streams: {type: count, default: 1000000}
 settings:
@@ -26,6 +30,9 @@ settings:
   connection.keepalive:
     formula: "{'interval': keepalive_time, 'timeout': keepalive_timeout} if keepalive_time else none"
     source: https://grpc.io/docs/guides/keepalive/
+  connection.user_timeout:
+    formula: keepalive_timeout if keepalive_time else none
+    source: http2_client.go in grpc-go, and NettyClientTransport in grpc-java with epoll
   connection.reconnect:
     formula: >-
       {'backoff': initial_reconnect_backoff, 'max_backoff': max_reconnect_backoff,

@@ -82,6 +82,7 @@ work.workers:
     1 if pool == 'solo' else concurrency
   source: >-
     documented: each process, thread or greenlet runs one task at a time
+work.forks: {value: true, source: "documented: each worker process runs the application, with its own connections"}
 work.threads:
   formula: >-
     none if pool in ('prefork', 'processes') else 1

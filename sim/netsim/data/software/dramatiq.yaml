@@ -29,6 +29,7 @@ options:
 work.workers:
   formula: processes * threads
   source: "documented: each thread runs one job at a time"
+work.forks: {value: true, source: "documented: each worker process runs the application, with its own connections"}
 work.threads:
   formula: processes
   source: >-

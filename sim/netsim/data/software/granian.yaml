@@ -67,6 +67,7 @@ work.queue:
 work.keepalive_timeout:
   formula: header_timeout_ms ~ 'ms'
   source: "measured: the timeout for reading headers also closes an idle connection"
+work.forks: {value: true, source: "documented: each worker process runs the application, with its own connections"}
 work.threads:
   formula: workers
   source: >-

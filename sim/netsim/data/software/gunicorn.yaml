@@ -148,6 +148,7 @@ work.workers:
   source: >-
     measured for one synchronous worker; the other worker classes follow gunicorn/config.py in
     gunicorn 27.0.1
+work.forks: {value: true, source: "measured: four workers open four gRPC connections (validation/behavior)"}
 work.threads:
   formula: >-
     none if threads | default(0) == 1 and worker_class | default('') == 'sync' else workers

@@ -72,6 +72,7 @@ options:
 work.workers:
   formula: "workers * [cores + 4, 32] | min if is_wsgi == 'true' else none"
   source: "measured on two CPUs, and documented: WSGI runs in the default thread pool of asyncio"
+work.forks: {value: true, source: "documented: each worker process runs the application, with its own connections"}
 work.threads:
   formula: workers
   source: >-

@@ -17,6 +17,7 @@ options:
     default: 150
     source: >-
       mpm_prefork.conf in Debian's apache2 package, which the official images use
+work.forks: {value: true, source: "documented: each worker process runs the application, with its own connections"}
 work.workers:
   formula: max_request_workers
   source: >-

@@ -71,6 +71,7 @@ options:
     directive: worker_shutdown_timeout
     pattern: '(\d{1,6})s?'
     source: https://nginx.org/en/docs/ngx_core_module.html
+work.forks: {value: true, source: "documented: keepalive limits the idle connections of each worker process"}
 work.threads:
   formula: worker_processes
   source: >-

@@ -52,6 +52,7 @@ options:
     default: 1
     source: >-
       a convention of applications that use the cluster module; Node.js itself starts one process
+work.forks: {value: true, source: "documented: each worker process runs the application, with its own connections"}
 work.threads:
   formula: processes
   source: >-

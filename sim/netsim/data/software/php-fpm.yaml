@@ -68,6 +68,7 @@ work.spare_workers:
   source: >-
     measured with PHP 8.4.27: the stock pool grew by one child a second. Documented: with ondemand,
     a child is forked as soon as a request arrives
+work.forks: {value: true, source: "documented: each worker process runs the application, with its own connections"}
 work.workers:
   formula: max_children
   source: >-

@@ -12,6 +12,7 @@ options:
     variables: [PHP_CLI_SERVER_WORKERS]
     default: 1
     source: https://www.php.net/manual/en/features.commandline.webserver.php
+work.forks: {value: true, source: "documented: each worker process runs the application, with its own connections"}
 work.workers:
   formula: "workers if is_server == 'true' else none"
   source: "measured with the default: the built-in server handles one request at a time"

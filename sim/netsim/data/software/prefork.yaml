@@ -5,6 +5,7 @@ options:
     variables: [WEB_CONCURRENCY]
     source: >-
       the number of processes of gunicorn, uvicorn and Puma; see their files
+work.forks: {value: true, source: "documented: each worker process runs the application, with its own connections"}
 work.threads:
   formula: workers
   source: >-

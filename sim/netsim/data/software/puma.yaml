@@ -46,6 +46,7 @@ work.workers:
   formula: (workers or 1) * threads
   source: >-
     documented: each thread handles one request at a time
+work.forks: {value: true, source: "documented: each worker process runs the application, with its own connections"}
 work.threads:
   formula: workers or 1
   source: >-

@@ -26,6 +26,7 @@ options:
     flags: [--job-monitoring-interval]
     default: 30
     source: seconds; a heartbeat is valid for 60 s longer, rq/worker/base.py in RQ 3.1.0
+work.forks: {value: true, source: "documented: each worker process runs the application, with its own connections"}
 work.workers:
   formula: num_workers
   source: "documented: a worker runs one job at a time"

@@ -94,6 +94,7 @@ work.recycle:
   source: >-
     measured: a single worker has no parent, and exits with code 0. A parent waits up to 5 s for the
     answer of a worker that is exiting
+work.forks: {value: true, source: "documented: each worker process runs the application, with its own connections"}
 work.threads:
   formula: "1 if reload | default('') == 'true' else workers"
   source: >-

@@ -56,6 +56,7 @@ options:
 work.workers:
   formula: processes * threads
   source: "documented: each thread handles one request at a time"
+work.forks: {value: true, source: "documented: each worker process runs the application, with its own connections"}
 work.threads:
   formula: processes
   source: >-

@@ -79,7 +79,8 @@ def _iter_guessed_shares(draft: ScenarioDraft) -> Iterator[Assumption]:
     guessed = group_by_key((call.source, call) for call in draft.guessed_calls)
     for name, settings in draft.services.items():
         routes = settings.get("routes") or {}
-        if routes and not any("share" in each for each in routes.values()):
+        has_shares = any("share" in each for each in routes.values())
+        if routes and not (has_shares or _are_all_requests_routed(draft, name)):
             percent = 100 / len(routes)
             share, low = f"{percent:.3g}%", f"{percent / 10:.3g}%"
             for route in routes if len(routes) > 1 else ():
@@ -89,6 +90,14 @@ def _iter_guessed_shares(draft: ScenarioDraft) -> Iterator[Assumption]:
             if call in guessed.get(call.source, ()) and not routes:
                 call_path = ("services", name, "calls", index, "share")
                 yield Assumption(call_path, "100%", "1%", "100%", "one call per request")
+
+
+def _are_all_requests_routed(draft: ScenarioDraft, name: str) -> bool:
+    """Return whether only workloads that name a route reach a service, so that no share counts."""
+    own = [x for x in draft.load.values() if Target.parse_url(x["to"]).name == name]
+    if not own or any("route" not in each for each in own):
+        return False
+    return not any(name in draft.list_callees(other) for other in draft.services)
 
 
 def _iter_guesses_on_stores(draft: ScenarioDraft) -> Iterator[Assumption]:

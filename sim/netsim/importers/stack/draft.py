@@ -83,7 +83,7 @@ class ScenarioDraft:
     @property
     def external_load(self) -> dict[str, dict[str, Any]]:
         """The settings of the workloads from outside."""
-        return {name: each for name, each in self.load.items() if each["from"] == "outside"}
+        return {name: each for name, each in self.load.items() if each.get("from") == "outside"}
 
     @property
     def external_rps(self) -> float:

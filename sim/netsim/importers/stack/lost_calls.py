@@ -119,9 +119,11 @@ def _find_unknown_servers(
     """Yield the servers of a proxy that have no address. It may even exit without them."""
     stack = resolver.stack
     proxy = get_proxy(stack, service.name)
+    if not proxy.is_certain:
+        return
     routed = {each.to for each in calls if each.source == service.name and each.kind == "request"}
     servers = {each.host: each for each in (*proxy.unknown_servers, *proxy.start_names)}
-    for host, server in servers.items() if proxy.is_certain else ():
+    for host, server in servers.items():
         found = resolver.list_services(service.name, host)
         is_reachable = any(stack.list_shared_networks(service.name, each) for each in found)
         # `find_unreachable_callees` reports a service that gets requests.
@@ -210,7 +212,8 @@ def find_calls_to_closed_ports(stack: Stack, calls: Sequence[StackCall]) -> Iter
     for call in calls:
         if call.confidence != CONFIDENCE_EXPLICIT or call.kind == "background":
             continue
-        caller, callee = stack.services[call.source], stack.services[call.to]
+        caller = stack.services[call.source]
+        callee = stack.services[call.to]
         ports = get_proxy(stack, call.source).ports_by_service.get(call.to) or [
             each.port
             for each in iter_addresses(caller)
@@ -221,7 +224,8 @@ def find_calls_to_closed_ports(stack: Stack, calls: Sequence[StackCall]) -> Iter
         open_ports = [_find_port_instead_of(callee, port) if port else None for port in ports]
         if not all(open_ports) or not stack.list_shared_networks(call.source, call.to):
             continue
-        port, target = str(open_ports[0]), str(ports[0])
+        port = str(open_ports[0])
+        target = str(ports[0])
         detail = message(
             "stack.closed_port", caller=call.source, callee=call.to, port=port, target=target
         )

@@ -116,7 +116,8 @@ def check_public_rate(model: Model) -> Iterator[Limit]:
     if not any(group.public.rate for group in scenario.nodes.values()):
         return
     rates = {name: peak_request_rate(load) for name, load in scenario.load.items()}
-    inbound, outbound = defaultdict[str, float](float), defaultdict[str, float](float)
+    inbound = defaultdict[str, float](float)
+    outbound = defaultdict[str, float](float)
     for flow in list_flows(model):
         is_served = flow.source == OUTSIDE_ENDPOINT
         if not (is_served or scenario.uses_public_address(flow.member.name)):
@@ -133,7 +134,8 @@ def check_public_rate(model: Model) -> Iterator[Limit]:
                 "limit.public_rate", node=node.name, used_bps=used_bps, max_bps=max_bps
             )
             path = ("nodes", node.group, "public", "rate")
-            used, maximum = round(used_bps / BPS_PER_MBPS, 1), max_bps / BPS_PER_MBPS
+            used = round(used_bps / BPS_PER_MBPS, 1)
+            maximum = max_bps / BPS_PER_MBPS
             fix = message("limit.fix_firewall")
             yield make_limit("public-rate", node.name, used, maximum, path, detail, fix)
 
@@ -145,7 +147,8 @@ def check_provider_mtu(model: Model) -> Iterator[Limit]:
     for name, group in scenario.nodes.items():
         largest = get_property(group.machine, "max_mtu")
         if largest and group.nic.mtu > largest.value:
-            mtu, path = group.nic.mtu, ("nodes", name, "nic", "mtu")
+            mtu = group.nic.mtu
+            path = ("nodes", name, "nic", "mtu")
             detail = message("limit.provider_mtu", group=name, used=mtu, max=largest.value)
             limit = make_limit("provider-mtu", name, mtu, largest.value, path, detail)
             yield limit.model_copy(update={"is_max_guessed": is_guessed(group.machine, "max_mtu")})

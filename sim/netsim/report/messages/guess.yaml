@@ -9,5 +9,3 @@ nodes: the swarm has {{ count | plural("node") }} of the assumed size
 round_trip: the users' round trip takes {{ time_s | duration }}
 rate: "{{ machine }} sends at most {{ rate_bps | bit_rate }}"
 choice: "{{ key }} is {{ 'not set' if value == 'null' else value }}"
-remedy: >-
-  {% if key %}write your value and delete `{{ key }}` under `assumed`{% else %}state yours with `{{ option }}`{% endif %}

@@ -35,11 +35,10 @@ loses_work: '{{ "requests, calls or jobs fail" if count else "the swarm does not
 loses_data: >-
   {% if overlaps %}two copies of {{ service }} run at once, which can corrupt or split its data
   {%- else %}{{ service }} restarts without its data{% endif %}
-depends_on_guess: >-
-  that depends on the guess that {{ claims | listed }}; {{ remedies | listed }}
-# Results of earlier releases have this one.
 rests_on_guess: >-
-  that depends on the guess that {{ conditions | listed }}; state yours with {{ options | listed(limit=2) }}
+  {{ "The runs pass, but that" if is_pass | default(false) else "that" }} depends on the guess that {{ conditions | listed }};
+  {% if entries | default([]) %}write your value, and delete {{ entries | listed(limit=2) }} under `assumed`
+  {%- else %}state yours with {{ options | listed(limit=2) }}{% endif %}{{ "." if is_pass | default(false) }}
 fails_if_lasting: >-
   if the peak{% if rps %} of {{ rps | rps }}{% endif %} lasts,
   {% if reason %}{{ reason }}{% else %}{{ threshold }} {{ "fails" if is_final else "cannot be decided" }}{% endif %}

@@ -70,6 +70,9 @@ dns_loop: >-
   {{ service }} names Docker's own resolver as its DNS server, so each lookup of an external name or of a service that is
   down goes round in a loop.
 no_replicas: "{{ callee }} has no replicas, so it serves no call of {{ services | listed(limit=3) }}."
+rejected_pings: >-
+  {{ caller }} pings {{ callee }} every {{ interval_s | duration }} during calls of {{ time_s | duration }}, and a gRPC server with
+  default settings then closes the connection.
 unmet_need: >-
   {{ service }} cannot start, because it needs {{ callee }}, which
   {{ "has no task, and so no address" if is_absent else "gets its address only once it is healthy, and waits for " ~ service }}.

@@ -137,12 +137,14 @@ def render_sweep_markdown(sweep: SweepData) -> str:
 def list_blocking_guesses(sweep: SweepData) -> list[str]:
     """Return one sentence for each guess that keeps points from being decided."""
     found = ((reason, x.point) for x in sweep.points if (reason := _find_blocking_guess(x)))
-    # The figures in a claim differ from point to point, but its remedy does not.
-    groups = group_by_key((reason.params["remedies"], (reason, point)) for reason, point in found)
-    return [
-        f"{_name_points([point for _, point in each])} undecided: {render(each[0][0])}."
-        for each in groups.values()
-    ]
+    # The figures in a claim differ from point to point, but the option that states it does not.
+    groups = group_by_key((reason.params["options"], (reason, point)) for reason, point in found)
+    sentences = []
+    for same in groups.values():
+        reasons, numbers = zip(*same, strict=True)
+        text = render(reasons[0]).removesuffix(".")
+        sentences.append(f"{_name_points(numbers)} undecided: {text}.")
+    return sentences
 
 
 def _name_points(numbers: Sequence[int]) -> str:
@@ -155,7 +157,7 @@ def _name_points(numbers: Sequence[int]) -> str:
 
 def _find_blocking_guess(point: SweepPoint) -> Message | None:
     reasons = (each.reason for each in point.unmet if each.reason)
-    return next((each for each in reasons if each.code == "implicit.depends_on_guess"), None)
+    return next((each for each in reasons if each.code == "implicit.rests_on_guess"), None)
 
 
 def _list_reasons(points: Sequence[SweepPoint]) -> list[str]:

@@ -107,6 +107,13 @@ class ConnectionPolicy(SchemaModel):
         "Default: 64 for a call, no pool for a workload or with `requests: 1`, and 1 for a channel "
         "(see `reconnect`).",
     )
+    processes: Annotated[int, make_integer_range_parser(1, 100_000)] = declare_key(
+        Effect.STEADY,
+        default=1,
+        description="Number of the calling task's processes, whose connections `pool` adds up. "
+        "Each looks up the target of its channel itself. Default: those of a task with "
+        "`work.forks`, by which the sizes of a `client` are then multiplied.",
+    )
     reuse_interval: PositiveDurationPs | None = declare_key(
         Effect.STEADY,
         default=None,

@@ -271,9 +271,8 @@ class NodeGroup(SchemaModel):
             Effect.STEADY,
             default=None,
             description="Instance type, such as `aws/c5.xlarge`. Supplies the defaults "
-            "for `cores`, "
-            "`memory`, `nic`, `public`, `resolver`, `firewall` and `price`. A new one from `--set` or "
-            "`extends` replaces the hardware that was written before. See docs/machines.md.",
+            "for `cores`, `memory`, `nic`, `public`, `resolver`, `firewall` and `price`. A new one "
+            "from `--set` or `extends` replaces the earlier hardware. See docs/machines.md.",
         )
     )
     role: Annotated[str, choice("worker", "manager")] = declare_key(

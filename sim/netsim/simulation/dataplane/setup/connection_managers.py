@@ -54,6 +54,7 @@ def add_connection_manager(builder: TableRows, client: SimulatedClient, client_i
         is_channel=policy.is_channel,
         max_streams=policy.streams,
         connects_to_each_address=policy.balance == "round_robin" and sees_tasks,
+        has_separate_lookups=policy.processes > 1 and sees_tasks,
         closes_on_timeout=policy.closes_on_timeout,
         has_offline_queue=reconnect.offline_queue,
         reconnect_delay_distribution=delay_distribution,

@@ -38,6 +38,7 @@ class ConnectionManager(Row):
     is_channel: int
     max_streams: int  # For each connection.
     connects_to_each_address: int
+    has_separate_lookups: int  # Each connection belongs to a process, which asks DNS itself.
     closes_on_timeout: int
     has_offline_queue: int
     reconnect_delay_distribution: int

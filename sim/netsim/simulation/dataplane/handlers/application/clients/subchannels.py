@@ -249,6 +249,8 @@ def add_subchannel_if_pool_has_room(run: RunState, channel: ConnectionManager) -
     This function is called again when the new subchannel starts to connect, until the pool is full.
     """
     if channel.subchannel_count < run.clients[channel.client_id].pool.max_connections:
+        if channel.has_separate_lookups:  # Two processes can get the same address first.
+            resolve_channel_addresses(run, channel)
         add_subchannel(run, channel, next_address_round_robin(run, channel))
 
 
