@@ -44,11 +44,19 @@ NGINX = {
     "ports": ["80:80"],
     "volumes": ["./nginx.conf:/etc/nginx/conf.d/default.conf"],
 }
+SPARE_CONF = """upstream shop { server web:8000; server spare:8000 backup; }
+server { listen 80; location / { proxy_pass http://shop; } }"""
+WITH_SPARE = {
+    "proxy": NGINX | {"volumes": ["./spare.conf:/etc/nginx/conf.d/default.conf"]},
+    "web.ports": None,
+    "spare.image": "example/shop:1",
+}
 LISTENS = {"web.command": "uvicorn shop:app --host 0.0.0.0 --port 8000"}
 
 
-def traefik(*options):
+def traefik(*options, role="manager"):
     proxy = {"image": "traefik:v3.1", "ports": ["80:80"], "volumes": SOCKET, "command": [*options]}
+    proxy["deploy"] = {"placement": {"constraints": [f"node.role == {role}"]}}
     return {"proxy": proxy, "web.ports": None}
 
 
@@ -88,9 +96,23 @@ CASES = {
         "fails", {"db.deploy.placement.constraints": ["node.platform.arch == amd64"]}
     ),
     "no-common-network": Case("fails", {"db.networks": ["back"]}),
+    "unknown-host": Case(
+        "fails", {"db.container_name": "box", "web.environment.DATABASE_URL": "postgres://box/shop"}
+    ),
     "no-task-starts": Case("fails", {"web.ports": ["80:8000", {"published": 80800, "target": 81}]}),
     "no-replicas": Case("fails", {"db.deploy.replicas": 0}, "services.db.replicas=0"),
     "traefik-labels": Case("fails", traefik("--providers.swarm") | {"web.labels": ROUTE}),
+    "traefik-route": Case(
+        "fails",
+        traefik("--providers.swarm", "--providers.swarm.exposedByDefault=false")
+        | {"web.deploy.labels": ROUTE},
+    ),
+    "swarm-api-on-worker": Case(
+        "fails", traefik("--providers.swarm", role="worker") | {"web.deploy.labels": ROUTE}
+    ),
+    "unmet-need": Case(
+        "fails", WITH_SPARE | {"spare.deploy.replicas": 0}, "services.spare.replicas=0", WITH_SPARE
+    ),
     "traefik-local-tasks": Case(
         "fails", traefik("--providers.docker") | {"web.deploy.labels": ROUTE}
     ),
@@ -126,6 +148,7 @@ def write_stack(edits, name="stack.yml"):
             del owner[key]
     Path(name).write_text(yaml.safe_dump(stack))
     Path("nginx.conf").write_text(NGINX_CONF)
+    Path("spare.conf").write_text(SPARE_CONF)
 
 
 def prepare(code, source):

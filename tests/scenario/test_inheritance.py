@@ -149,11 +149,11 @@ def test_patch_goes_to_the_file_that_sets_the_value(write, service, file):
 @pytest.mark.parametrize(
     ("text", "is_refused"),
     [
-        ("nodes: {boxs: {count: 1}}", True),
+        ("nodes: {boxx: {count: 1}}", True),
         ("services: {wbe: {replicas: 1}}", True),
         ("services: {Web: {replicas: 1}}", True),
         ("load: {user: {from: outside, to: 'web:80', rate: 1/s}}", True),
-        ("nodes: {boxs: {count: 1}, box: {}}", False),
+        ("nodes: {boxx: {count: 1}, box: {}}", False),
         ("nodes: {box2: {count: 1}, box-b: {count: 1}}", False),
         ("services: {web-canary: {}, wiki: {}}", False),
     ],

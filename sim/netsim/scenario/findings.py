@@ -228,6 +228,10 @@ class Finding(BaseModel):
         """Return a copy whose harm differs from that of its kind."""
         return self.model_copy(update={"harm": harm})
 
+    def with_doubt(self) -> Finding:
+        """Return it as a warning that rests on a guess, and so fails no run by itself."""
+        return self.with_effect("prevents_pass").model_copy(update={"severity": "warning"})
+
     def with_effect(self, effect: VerdictEffect) -> Finding:
         """Return a copy that does at most this to the verdict, because its evidence is weaker."""
         weaker = max(self.verdict_effect, effect, key=get_args(VerdictEffect).index)

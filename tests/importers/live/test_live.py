@@ -207,6 +207,6 @@ def test_import_with_stack_file_adds_only_nodes_and_cpu_times(tmp_path: Path) ->
     text = (tmp_path / "shop.yaml").read_text()
     assert "CPUs used over" in text
     assumptions = netsim.load(tmp_path / "shop.yaml").assumptions
-    assert {each.path[2] for each in assumptions} == {"work", "calls"}
+    assert {each.path[:3][-1] for each in assumptions} == {"work", "calls", "rtt"}
     assert all(each.low != each.high for each in assumptions)
     assert netsim.load(tmp_path / "shop.yaml").nodes["worker"].cores == 2

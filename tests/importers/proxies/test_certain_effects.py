@@ -136,6 +136,7 @@ def test_breaker_passes_only_if_it_stays_closed(
         "traefik.http.middlewares.m.circuitbreaker.expression": expression,
     }
     command = ["--providers.swarm", "--entrypoints.web.address=:80"]
+    command += ["--providers.swarm.endpoint=tcp://docker.example.com:2375"]
     read_proxy(tmp_path, "traefik:v3.7", {}, {"labels": labels}, ports=["80:80"], command=command)
 
     assert run(tmp_path).status == status

@@ -78,6 +78,7 @@ def test_imported_scenario_cites_evidence_for_calls_and_assumptions(shop: Path) 
         "front",
         "shop",
         "db",
+        "rtt",
     }
     codes = {finding.code: finding.line for finding in scenario.findings}
     assert codes["healthcheck-own-name"] == 10

@@ -20,7 +20,9 @@ from tests.importers.stack.helpers import list_edges
 
 FAILS, DOUBT = "fails", "prevents_pass"
 OFF = {"deploy": {"replicas": 0}}
+WAITS = {"depends_on": ["db"]}
 APP = {"image": "example/app"}
+AT_82 = {"environment": {"PORT": 82}}
 POSTGRES = {"image": "postgres:17"}
 NETWORKS = {"front": {}, "back": {}, "shared": {"external": True}}
 SOCKET = "/var/run/docker.sock:/var/run/docker.sock"
@@ -58,16 +60,26 @@ def site(networks=("default",), **variables):
         (site(DB_HOST="box"), {}, {"unknown-host": DOUBT}),
         (site(DB_HOST="box"), {"hostname": "box"}, {}),
         (site(DB_HOST="shop_db"), {"container_name": "shop_db"}, {}),
-        (site(["default", "shared"], DB_HOST="box"), {}, {}),
+        (site(["default", "shared"], DB_HOST="box"), {}, {"unknown-host": DOUBT}),
+        (site(["default", "shared"], DB_HOST="db", OLD_DB_HOST="box"), {}, {}),
         (site(DB_HOST="box") | {"extra_hosts": ["box:192.0.2.1"]}, {}, {}),
         (site(DB_URL="postgres://db:5433"), {"ports": ["5433:5432"]}, {"wrong-port": FAILS}),
         (site(DB_HOST="db", DB_PORT=5433), {}, {"wrong-port": FAILS}),
+        (site(DB_URL="Host=db;Port=5433;Database=shop"), {}, {"wrong-port": FAILS}),
+        (site(DB_URL="Server=db,5433;Database=shop"), {}, {"wrong-port": FAILS}),
+        (site(DB_URL="host=db port=5432"), {}, {}),
         (site(DB_URL="postgres://db:5433"), {"command": "-p 5433"}, {}),
         (site(DB_URL="postgres://db:5433"), {"environment": {"PGPORT": 5433}}, {}),
         (site(DB_URL="postgres://db:5432"), {"ports": ["5433:5432"]}, {}),
+        (site(DB_URL="postgres://db:5432"), {"command": "-p 5433"}, {"wrong-port": FAILS}),
+        (site(DB_URL="jdbc:postgresql://localhost/shop"), {}, {"loopback-store": DOUBT}),
+        (site(DB_URL="Host=localhost;Database=shop"), {}, {"loopback-store": DOUBT}),
         (site(DB_HOST="localhost"), {}, {"loopback-store": DOUBT}),
         (site(DB_HOST="db", MYSQL_HOST="localhost"), {}, {}),
         (site(DB_HOST="db"), OFF, {"no-replicas": FAILS}),
+        (site() | WAITS, OFF, {"no-replicas": DOUBT}),
+        (site() | WAITS, {"networks": ["back"]}, {"no-common-network": DOUBT}),
+        (site(DB_HOST="db.example.com") | WAITS, OFF, {}),
     ],
 )
 def test_address_of_a_database_must_lead_to_it(load_services, web, db, effects):
@@ -78,6 +90,9 @@ def test_address_of_a_database_must_lead_to_it(load_services, web, db, effects):
     ("variables", "other", "effects", "is_called"),
     [
         ({"API_URL": "http://other:81"}, APP | {"ports": ["81:80"]}, {"wrong-port": DOUBT}, True),
+        ({"API_URL": "http://other:81"}, APP | AT_82, {"wrong-port": DOUBT}, True),
+        ({"API_URL": "http://other:82"}, APP | AT_82, {}, True),
+        ({"API_URL": "http://other:81"}, APP | AT_82 | {"expose": [81]}, {}, True),
         ({"API_ADDR": "dns://other:50051"}, APP, {"unknown-host": FAILS}, True),
         ({"API_ADDR": "dns:/other:9090"}, APP, {}, True),
         ({"MEMCACHED_HOST": "127.0.0.1", "REDIS_HOST": "other"}, {"image": "redis"}, {}, True),
@@ -123,6 +138,47 @@ def test_standbys_may_have_replicas(load_services, mode, effects):
     db["environment"] = {"POSTGRESQL_REPLICATION_MODE": mode}
 
     assert list_effects(load_services({"web": site(DB_HOST="db"), "db": db})) == effects
+
+
+def checks(url, suffix=""):
+    return {"healthcheck": {"test": f"curl -f {url}{suffix}"}}
+
+
+@pytest.mark.parametrize(
+    ("web", "effects"),
+    [
+        (site(PORT=8000) | checks("http://localhost/up"), {"wrong-port": DOUBT}),
+        (site(PORT=8000) | checks("http://localhost/up", " || true"), {}),
+        (site(PORT=8000) | checks("http://localhost:8000/up"), {}),
+        (site(PORT=8000, ADMIN_PORT=9000) | checks("http://localhost:9000/up"), {}),
+        (site() | checks("http://localhost:9000/up"), {}),
+        (site() | {"command": "rails s -p 8000 -b 127.0.0.1"}, {"loopback-only": FAILS}),
+        (site() | {"command": "rails s -p 3000 -b 0.0.0.0"}, {"wrong-port": FAILS}),
+        (site() | {"command": "rails s"}, {}),
+        (site() | {"image": "nginx:alpine"}, {"wrong-port": FAILS}),
+        (site() | {"image": "nginx:alpine", "ports": ["8000:80"]}, {}),
+    ],
+)
+def test_site_must_listen_where_it_is_asked(load_services, web, effects):
+    assert list_effects(load_services({"web": web})) == effects
+
+
+@pytest.mark.parametrize(("web", "effect"), [({"build": "."}, FAILS), ({}, DOUBT)])
+def test_assumed_dockerfile_fails_no_run(load_services, tmp_path, web, effect):
+    (tmp_path / ".git").mkdir()
+    (tmp_path / ".git" / "HEAD").touch()
+    (tmp_path / "Dockerfile").write_text("FROM python\nCMD uvicorn app:app --host 0.0.0.0 --port 9")
+
+    assert list_effects(load_services({"web": site() | web})) == {"wrong-port": effect}
+
+
+def test_backend_that_never_starts_prevents_a_pass_without_a_known_call(load_services):
+    constraints = ["node.role == manager", "node.role == worker"]
+    backend = APP | {"deploy": {"placement": {"constraints": constraints}}}
+
+    assert list_effects(load_services({"web": site(), "backend": backend})) == {
+        "impossible-constraint": DOUBT
+    }
 
 
 def test_only_site_without_replicas_cannot_serve(load_services):
@@ -246,3 +302,12 @@ def test_traefik_needs_a_route(load_services, traefik, labels, effects):
     }
 
     assert list_effects(load_services(services, "manager=1x4 worker=2x4")) == effects
+
+
+@pytest.mark.parametrize(
+    ("labels", "effects"), [([RULE, PORT], {}), ([RULE], {"traefik-route": DOUBT})]
+)
+def test_traefik_of_another_stack_needs_a_port_too(load_services, labels, effects):
+    web = APP | {"deploy": {"labels": labels}, "networks": ["shared"]}
+
+    assert list_effects(load_services({"web": web})) == effects

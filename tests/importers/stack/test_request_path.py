@@ -82,9 +82,11 @@ def test_dependency_is_no_call_if_the_configuration_has_none(
 @pytest.mark.slow
 def test_note_gives_the_path(tmp_path: Path) -> None:
     shop = SHOP.replace("deploy", "environment: {DB_HOST: db}, deploy")
-    others = ("db: {image: postgres}", f"grafana: {{image: grafana/grafana, {ROUTER}}}")
+    router = ROUTER.replace("']", "', traefik.http.services.b.loadbalancer.server.port=3000]")
+    others = ("db: {image: postgres}", f"grafana: {{image: grafana/grafana, {router}}}")
+    traefik = TRAEFIK.replace("ports", "command: [--providers.swarm], ports")
 
-    findings = netsim.check(write_services(tmp_path, TRAEFIK, shop, *others)).findings
+    findings = netsim.check(write_services(tmp_path, traefik, shop, *others)).findings
 
     (note,) = (each for each in findings if each.code == "request-path")
     assert note.detail.params == {

@@ -3,7 +3,7 @@
 requests:
   duration: 1s
   warmup: 0s
-  nodes: {a: {role: manager, count: 2, cores: 2, nic: {}, sysctls: {}, firewall: {}}}
+  nodes: {a: {role: manager, count: 2, cores: 2, nic: {}, sysctls: {}, firewall: {}, public: {}}}
   fabric: {}
   outside: {load_balancer: {}, sysctls: {}}
   networks: {net: {}}

@@ -3,6 +3,11 @@ role: app
 priority: 2
 images: [redmine]
 commands: [puma, 'rails s(erver)?']
+listen:
+  'rails s(erver)?':
+    host: {flags: [-b, --binding], variables: [BINDING]}
+    port: {flags: [-p, --port]}
+    source: rails server --help; the defaults depend on the environment and on config/puma.rb
 variables: [RAILS_MAX_THREADS, PUMA_MAX_THREADS]
 variable_prefix: PUMA_
 version_images: []

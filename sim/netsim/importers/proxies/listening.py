@@ -20,7 +20,7 @@ def list_addresses(source: ProxySource, config: ProxyConfig, image: str) -> list
         return []
     if not re.fullmatch(rf"(?:docker\.io/)?(?:library/)?{source.program}(?:[:@].*)?", image):
         return []  # Another image can have further configuration.
-    serves_own_site = "own_files" in rules and source.files.layers and not source.has_read_file
+    serves_own_site = "own_files" in rules and not source.has_read_file
     if _has_unread_configuration(source) or not (config.addresses or serves_own_site):
         return []
     if "own_port" not in rules or _is_replaced(source, rules.get("own_files", ())):

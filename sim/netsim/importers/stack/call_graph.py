@@ -57,7 +57,9 @@ CONFIDENCE_EXPLICIT, CONFIDENCE_INFERRED, CONFIDENCE_ASSUMED = "explicit", "infe
 _TELEMETRY_ROLES = ("tracing", "exporter", "shipper", "agent", "docker", "metrics")
 #: How certain it is that a call uses gRPC.
 GrpcSign = Literal["clear", "likely", "possible"]
-_LOOPBACK_PATTERN = re.compile(r"([\w+]+://([^/@]*@)?)?(localhost|127\.0\.0\.1)([:/]|$)")
+_LOOPBACK_PATTERN = re.compile(
+    r"([\w+:]+://([^/@]*@)?|(?i:host|server|data source)=)?(localhost|127\.0\.0\.1)([:/;, ]|$)"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -230,7 +232,9 @@ def infer_calls(stack: Stack) -> list[StackCall]:
 
 def list_loopback_stores(stack: Stack, service: StackService) -> list[tuple[str, YamlNode, str]]:
     """Return the variable, node and role of each store of a stack that is sought at localhost."""
-    if infer_service_role(service) not in ("app", "worker") or service.process.others:
+    is_gateway = identify_service(service).product == "gateway"
+    is_client = is_gateway or infer_service_role(service) in ("app", "worker")
+    if not is_client or service.process.others:
         return []
     if any(stack.get_external_name("networks", each) == "host" for each in service.networks):
         return []

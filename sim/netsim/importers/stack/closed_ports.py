@@ -27,9 +27,14 @@ def find_closed_ports(stack: Stack) -> Iterator[Finding]:
             continue
         reachable = [each for each in listeners if not each.is_loopback]
         if not reachable:
-            yield _report_loopback(name, listeners[0])
+            finding = _report_loopback(name, listeners[0])
         elif _are_all_closed(ports, reachable):
-            yield _report_wrong_port(name, ports, reachable)
+            finding = _report_wrong_port(name, ports, reachable)
+        else:
+            continue
+        # A Dockerfile that was chosen only for lack of another one may build another image.
+        is_assumed = service.build and service.build.evidence == "only" and not service.arguments
+        yield finding.with_doubt() if is_assumed else finding
 
 
 def find_loopback_upstreams(stack: Stack) -> Iterator[Finding]:

@@ -27,7 +27,7 @@ _ALTERNATIVE_PATTERN = re.compile(r"\|\||;\s*\S|(?:^|\s)!\s|--(?:resolve|connect
 
 def find_health_check_cycles(stack: Stack) -> Iterator[Finding]:
     """Yield an error for each group of services that can never become healthy."""
-    commands = {name: _get_strict_command(each) for name, each in stack.services.items()}
+    commands = {name: get_strict_command(each) for name, each in stack.services.items()}
     resolver = HostResolver(stack)
     named = {name: list_hosts_in_command(text) for name, text in commands.items()}
     awaited = {name: resolver.map_contacted_services(name, hosts) for name, hosts in named.items()}
@@ -43,7 +43,7 @@ def find_health_check_cycles(stack: Stack) -> Iterator[Finding]:
     yield from _find_quorum_checks(stack, commands)
 
 
-def _get_strict_command(service: StackService) -> str:
+def get_strict_command(service: StackService) -> str:
     """Return a service's health check if it needs every host that it names, and otherwise ""."""
     if not (service.has_healthcheck and service.has_tasks):
         return ""

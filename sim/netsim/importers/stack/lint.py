@@ -27,7 +27,7 @@ from netsim.importers.stack.deploy_checks import (
     separate_unchecked,
     summarize_deploy_errors,
 )
-from netsim.importers.stack.entry_points import build_call_tree
+from netsim.importers.stack.entry_points import CallTree, build_call_tree
 from netsim.importers.stack.health_cycles import find_health_check_cycles
 from netsim.importers.stack.lint_downtime import (
     find_local_images,
@@ -57,6 +57,8 @@ from netsim.importers.stack.lint_traefik import (
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.lost_calls import (
     find_calls_to_closed_ports,
+    find_checks_of_closed_ports,
+    find_lost_dependencies,
     find_unknown_hosts,
     find_unreachable_callees,
 )
@@ -216,12 +218,14 @@ def lint_stack(stack: Stack, calls: Sequence[StackCall]) -> list[Finding]:
         *_find_builds_without_image(stack),
         # An import sends no calls to a service that cannot run, so only the stack shows its path.
         *(
-            each.with_effect("none") if set(each.subjects) <= set(idle) else each
+            each.with_effect(_rate_idle(stack, tree, each)) if {*each.subjects} <= {*idle} else each
             for each in _find_unmet_constraints(stack)
         ),
         *find_unreachable_callees(stack, calls),
         *find_unknown_hosts(stack, calls),
+        *find_lost_dependencies(stack, calls),
         *find_calls_to_closed_ports(stack, calls),
+        *find_checks_of_closed_ports(stack),
         *find_services_without_replicas(stack, calls, tree),
         *find_databases_without_volumes(stack),
         *find_replicas_with_conflicting_data(stack),
@@ -246,6 +250,13 @@ def lint_stack(stack: Stack, calls: Sequence[StackCall]) -> list[Finding]:
     ]
     kept = drop_ignored_findings(dict.fromkeys(findings), stack.ignore_rules)
     return [_rank_for_users(each, tree.auxiliary) for each in kept]
+
+
+def _rate_idle(stack: Stack, tree: CallTree, finding: Finding) -> VerdictEffect:
+    """Return the effect of a finding about services off the path, which may still be a backend."""
+    services = (stack.services[name] for name in finding.subjects if name not in tree.auxiliary)
+    is_backend = any(infer_service_role(x) == "app" and not is_one_shot(x) for x in services)
+    return "prevents_pass" if is_backend else "none"
 
 
 def _matters_without_requests(service: StackService, code: str) -> bool:

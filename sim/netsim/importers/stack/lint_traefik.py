@@ -50,7 +50,7 @@ def find_unseen_traefik_labels(stack: Stack) -> Iterator[Finding]:
 
 def _rate_lost_route(stack: Stack, service: StackService) -> VerdictEffect:
     """Return how certain it is that users cannot reach a service whose route Traefik misses."""
-    if infer_service_role(service) not in ("app", "proxy"):
+    if infer_service_role(service) not in ("app", "proxy", "pages"):
         return "none"  # The route leads to a console, such as that of a broker.
     proxies = [x for x in stack.services.values() if identify_service(x).product == "traefik"]
     # A Traefik of another stack may read these labels, and a file may have the route too.
@@ -84,6 +84,8 @@ def find_lost_traefik_routes(stack: Stack) -> Iterator[Finding]:
     """
     running = [each for each in stack.services.values() if each.has_tasks]
     proxies = [each for each in running if identify_service(each).product == "traefik"]
+    if not proxies:
+        yield from _find_routers_without_port(stack, running)
     options = read_known_options(proxies[0]) if len(proxies) == 1 else None
     if options is None or has_only_docker_provider(proxies[0]):
         return
@@ -97,24 +99,42 @@ def find_lost_traefik_routes(stack: Stack) -> Iterator[Finding]:
     for name, cause in causes.items():
         if cause is None or (cause == "disabled" and has_route):
             continue
-        service = stack.services[name]
-        detail = message("stack.lost_route", service=name, proxy=traefik.name, cause=cause)
-        fix = message("stack_fix.restore_route", proxy=traefik.name, cause=cause)
-        place = service.get_yaml_node_at_path("deploy", "labels") or service.location
-        finding = make_finding("traefik-route", place, detail, fix)
-        finding = finding.with_effect(_rate_lost_route(stack, service))
+        finding = _report_lost_route(stack, stack.services[name], traefik.name, cause)
         finding = finding.with_effect("prevents_pass") if has_route else finding
         yield finding.model_copy(update={"subjects": (name, traefik.name)})
+
+
+def _find_routers_without_port(stack: Stack, services: Sequence[StackService]) -> Iterator[Finding]:
+    """Find the routers that no Traefik can serve, whatever the stack that runs it sets."""
+    for service in services:
+        labels = _read_labels(service)
+        is_enabled = _has_router(labels) and labels.get("traefik.enable") != "false"
+        if is_enabled and not _has_port(labels):
+            yield _report_lost_route(stack, service, "", "port")
+
+
+def _report_lost_route(stack: Stack, service: StackService, proxy: str, cause: str) -> Finding:
+    detail = message("stack.lost_route", service=service.name, proxy=proxy, cause=cause)
+    fix = message("stack_fix.restore_route", proxy=proxy, cause=cause)
+    place = service.get_yaml_node_at_path("deploy", "labels") or service.location
+    finding = make_finding("traefik-route", place, detail, fix)
+    return finding.with_effect(_rate_lost_route(stack, service))
+
+
+def _read_labels(service: StackService) -> dict[str, str]:
+    labels = service.get_mapping_at_path("deploy", "labels")
+    return {key.lower(): str(node.value).lower() for key, node in labels.items()}
+
+
+def _has_port(labels: Collection[str]) -> bool:
+    return any(re.fullmatch(r"traefik\.(.*\.)?(port|server\.url)", key) for key in labels)
 
 
 def _explain_lost_route(
     stack: Stack, traefik: StackService, options: Sequence[Directive], service: StackService
 ) -> str | None:
     """Return why a Traefik with these static options does not serve a service's routers."""
-    labels = {
-        key.lower(): str(node.value).lower()
-        for key, node in service.get_mapping_at_path("deploy", "labels").items()
-    }
+    labels = _read_labels(service)
     if not stack.list_shared_networks(traefik.name, service.name):
         # The Traefik of another stack can reach it on an external network.
         is_shared = any(stack.is_external("networks", each) for each in service.networks)
@@ -131,7 +151,7 @@ def _explain_lost_route(
         return "disabled"
     if is_hidden and "traefik.enable" not in labels:
         return "enable"
-    if not any(re.fullmatch(r"traefik\.(.*\.)?(port|server\.url)", key) for key in labels):
+    if not _has_port(labels):
         return "port"
     wanted = [text for key, text in labels.items() if re.search(r"routers\..*\.entrypoints$", key)]
     known = {x.name.split(".")[1] for x in options if x.name.startswith("entrypoints.")}

@@ -118,7 +118,7 @@ def _read_server_listener(
         if address[0].startswith(":"):
             values["host"] = ""
     has_defaults = "other" not in values and _are_defaults_known(stack, service, program, rules)
-    defaults = {name: rules[name]["default"] for name in ("host", "port") if has_defaults}
+    defaults = {name: rules[name].get("default", "") for name in ("host", "port") if has_defaults}
     host = str((defaults | values).get("host", ""))
     port = str((defaults | values).get("port", ""))
     is_unread_default = "host" not in values and not service.built_image

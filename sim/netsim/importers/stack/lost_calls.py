@@ -10,12 +10,14 @@ import re
 from collections.abc import Iterator, Sequence
 
 from netsim.core.messages import message
+from netsim.importers.stack.addresses import is_address_name
 from netsim.importers.stack.call_graph import (
     CONFIDENCE_EXPLICIT,
     StackCall,
     list_stores_for_setting,
 )
 from netsim.importers.stack.conventions import get_store_products, is_named_like, is_one_shot
+from netsim.importers.stack.health_cycles import get_strict_command
 from netsim.importers.stack.host_names import HostResolver
 from netsim.importers.stack.listeners import list_listeners
 from netsim.importers.stack.loader import Stack
@@ -38,6 +40,9 @@ FINDING_UNKNOWN_HOST = "unknown-host"
 _SHORT_NAME_PATTERN = re.compile(r"(?:tasks\.)?(?!localhost$|unix$)([a-z][\w-]*)")
 #: gRPC takes the host after two slashes for a DNS server, and the empty rest for the name.
 _EMPTY_GRPC_TARGET_PATTERN = re.compile(r"dns://[\w.-]+(?::\d+)?")
+_OWN_URL_PATTERN = re.compile(r"\bhttp://(?:localhost|127\.0\.0\.1)(?::(\d{2,5}))?(?![\w:.$])")
+_PORT_OPTION_PATTERN = re.compile(r"(?:--port[= ]|(?<!\S)-p |-c port=)(\d{2,5})\b")
+_HTTP_PORT = 80
 
 
 def find_unreachable_callees(stack: Stack, calls: Sequence[StackCall]) -> Iterator[Finding]:
@@ -48,13 +53,50 @@ def find_unreachable_callees(stack: Stack, calls: Sequence[StackCall]) -> Iterat
             continue
         if _may_be_for_browsers(stack, call):
             continue
-        detail = message("stack.no_common_network", caller=call.source, callee=call.to)
-        networks = list(stack.services[call.to].networks)
-        fix = message("stack_fix.attach_network", service=call.source, networks=networks)
-        finding = make_finding("no-common-network", (call.file, call.line), detail, fix)
+        finding = _report_no_common_network(stack, call)
         is_made = call.kind != "background" and not _is_for_backend(stack, calls, call)
         effect = _rate_lost_call(stack, calls, call.source, call.to)
         yield finding.with_effect(effect if is_made else "none")
+
+
+def find_lost_dependencies(stack: Stack, calls: Sequence[StackCall]) -> Iterator[Finding]:
+    """Yield the data stores under `depends_on` that have no task, or no network with the caller.
+
+    A service with a backend may only wait for the store, and one with an address may use another.
+    """
+    for call in calls:
+        caller = stack.services[call.source]
+        store = stack.services[call.to]
+        if not call.evidence.startswith("depends_on") or not _needs_store(stack, calls, call):
+            continue
+        if not store.has_tasks:
+            detail = message("scenario.no_replicas", services=[caller.name], callee=store.name)
+            yield make_finding("no-replicas", (call.file, call.line), detail).with_doubt()
+        elif not stack.list_shared_networks(caller.name, store.name):
+            yield _report_no_common_network(stack, call).with_doubt()
+
+
+def _needs_store(stack: Stack, calls: Sequence[StackCall], call: StackCall) -> bool:
+    caller = stack.services[call.source]
+    if infer_service_role(stack.services[call.to]) not in DATA_STORE_ROLES:
+        return False
+    if infer_service_role(caller) != "app" or is_named_like("frontend", caller):
+        return False
+    callees = (stack.services[each.to] for each in calls if each.source == call.source)
+    has_backend = any(infer_service_role(each) == "app" for each in callees)
+    has_address = caller.get_yaml_node_at_path("env_file") or any(
+        call.to in list_stores_for_setting(stack, key, str(node.value))
+        for key, node in caller.get_mapping_at_path("environment").items()
+        if is_address_name(key, str(node.value))
+    )
+    return caller.has_tasks and not (has_backend or has_address or is_one_shot(caller))
+
+
+def _report_no_common_network(stack: Stack, call: StackCall) -> Finding:
+    detail = message("stack.no_common_network", caller=call.source, callee=call.to)
+    networks = list(stack.services[call.to].networks)
+    fix = message("stack_fix.attach_network", service=call.source, networks=networks)
+    return make_finding("no-common-network", (call.file, call.line), detail, fix)
 
 
 def _rate_lost_call(
@@ -144,7 +186,7 @@ def _find_unknown_servers(
         code = FINDING_PROXY_CANNOT_START if exits else FINDING_UNKNOWN_HOST
         finding = make_finding(code, server.directive.location, detail, fix)
         is_certain = meant and is_closed and (exits or not proxy.calls)
-        yield finding if is_certain else _doubt(finding)
+        yield finding if is_certain else finding.with_doubt()
 
 
 def _find_unknown_addresses(
@@ -162,14 +204,22 @@ def _find_unknown_addresses(
         if not _SHORT_NAME_PATTERN.fullmatch(host):
             continue
         renamed = _find_by_compose_name(stack, service, host)
-        meant = renamed or (_guess_meant_service(stack, address) if is_closed else None)
+        meant = renamed or _guess_meant_service(stack, address)
         if meant is None or meant in (*named, service.name):
+            continue
+        # Another stack may have the name, but then this one's store would be of no use.
+        if not (renamed or is_closed or _is_unused_store(stack, calls, meant)):
             continue
         detail = message("stack.unknown_host", service=service.name, host=host, exits=False)
         fix = message("stack_fix.use_service_name", name=meant)
         finding = make_finding(FINDING_UNKNOWN_HOST, address.node, detail, fix)
         finding = finding.with_effect(_rate_lost_call(stack, calls, service.name, meant))
-        yield finding if renamed and is_closed else _doubt(finding)
+        yield finding if renamed and is_closed else finding.with_doubt()
+
+
+def _is_unused_store(stack: Stack, calls: Sequence[StackCall], name: str) -> bool:
+    is_named = any((each.to, each.confidence) == (name, CONFIDENCE_EXPLICIT) for each in calls)
+    return infer_service_role(stack.services[name]) in DATA_STORE_ROLES and not is_named
 
 
 def _find_empty_grpc_target(name: str, address: Address) -> Iterator[Finding]:
@@ -177,11 +227,6 @@ def _find_empty_grpc_target(name: str, address: Address) -> Iterator[Finding]:
         detail = message("stack.empty_grpc_target", service=name, key=address.key)
         fix = message("stack_fix.three_slashes", host=address.host)
         yield make_finding(FINDING_UNKNOWN_HOST, address.node, detail, fix)
-
-
-def _doubt(finding: Finding) -> Finding:
-    """Return a finding as a warning that fails no run by itself."""
-    return finding.with_effect("prevents_pass").model_copy(update={"severity": "warning"})
 
 
 def _sees_only_own_stack(stack: Stack, service: StackService) -> bool:
@@ -221,7 +266,9 @@ def find_calls_to_closed_ports(stack: Stack, calls: Sequence[StackCall]) -> Iter
         ]
         if not (ports and caller.has_tasks) or list_listeners(stack, callee):
             continue  # `find_closed_ports` reports a server whose ports are known.
-        open_ports = [_find_port_instead_of(callee, port) if port else None for port in ports]
+        checked = re.findall(r"\d+", " ".join(callee.health_test))
+        ports = [None if str(port) in checked else port for port in ports]
+        open_ports = [_find_port_instead_of(stack, callee, x) if x else None for x in ports]
         if not all(open_ports) or not stack.list_shared_networks(call.source, call.to):
             continue
         port = str(open_ports[0])
@@ -233,20 +280,36 @@ def find_calls_to_closed_ports(stack: Stack, calls: Sequence[StackCall]) -> Iter
         finding = make_finding("wrong-port", (call.file, call.line), detail, fix)
         finding = finding.with_effect(_rate_lost_call(stack, calls, call.source, call.to))
         is_certain = finding.verdict_effect == "fails" and _find_store_port(callee)
-        yield finding if is_certain else _doubt(finding)
+        yield finding if is_certain else finding.with_doubt()
 
 
-def _find_port_instead_of(service: StackService, port: int) -> int | None:
+def find_checks_of_closed_ports(stack: Stack) -> Iterator[Finding]:
+    """Yield the health checks that ask their own container at a port on which nothing listens."""
+    for name, service in stack.services.items():
+        match = _OWN_URL_PATTERN.search(get_strict_command(service))
+        if not (match and service.healthcheck):
+            continue
+        target = int(match[1] or _HTTP_PORT)
+        if port := _find_port_instead_of(stack, service, target):
+            ports = {"port": str(port), "target": str(target)}
+            detail = message("stack.closed_check_port", service=name, **ports)
+            fix = message("stack_fix.match_ports", **ports)
+            # The application's code may open a further port.
+            yield make_finding("wrong-port", service.healthcheck, detail, fix).with_doubt()
+
+
+def _find_port_instead_of(stack: Stack, service: StackService, port: int) -> int | None:
     """Return the port on which a service listens, if its files show that `port` is another one."""
-    if any(each.target == port for each in service.ports):
+    known = [each.port for each in list_listeners(stack, service)]
+    if port in known or any(each.target == port for each in service.ports):
         return None
-    mapped = (each.target for each in service.ports if each.published == port)
-    own = _find_store_port(service) or next(mapped, None)
+    known += [_find_store_port(service)]
+    known += [each.target for each in service.ports if each.published == port]
+    own = next(filter(None, known), None) or _read_port_variable(stack, service)
     if own in (None, port):
         return None
     texts = [
         service.command_text,
-        *service.health_test,
         *(str(node.value) for node in service.get_scalars_at_path("expose")),
         *(" ".join(each.words) for each in service.variables.values()),
         *(text for _, text in read_config_files(service)),
@@ -254,11 +317,22 @@ def _find_port_instead_of(service: StackService, port: int) -> int | None:
     return None if re.search(rf"(?<!\d){port}(?!\d)", " ".join(texts)) else own
 
 
+def _read_port_variable(stack: Stack, service: StackService) -> int | None:
+    """Return an application's `PORT`, unless it comes from a list that other services share."""
+    nodes = [x.get_mapping_at_path("environment").get("PORT") for x in stack.services.values()]
+    own = service.get_mapping_at_path("environment").get("PORT")
+    if own is None or infer_service_role(service) != "app" or not str(own.value).isdecimal():
+        return None
+    is_shared = sum(each.location == own.location for each in nodes if each) > 1
+    return None if is_shared else int(str(own.value))
+
+
 def _find_store_port(service: StackService) -> int | None:
-    """Return the default port of a data store, unless an option or a file may choose another."""
+    """Return the port of a data store, unless a file may choose another."""
     image = re.split("[:@]", service.image.removeprefix("docker.io/").removeprefix("library/"))[0]
     products = (x for x in get_store_products() if re.fullmatch(x["images"], image))
     has_options = re.search(r"\.c(o?nf|fg)\b|--(shard|config)svr|sentinel", service.command_text)
     if has_options or service.get_yaml_node_at_path("configs"):
         return None
-    return next((int(each["port"]) for each in products), None)
+    given = _PORT_OPTION_PATTERN.search(service.command_text)
+    return next((int(given[1] if given else each["port"]) for each in products), None)

@@ -22,6 +22,8 @@ _CONFIG_WRITING_COMMAND_PATTERN = re.compile(
     r"set-config|config set|\becho\b|\bsed\b|envsubst|\btee\b|printf"
 )
 _HOST_SUFFIX_PATTERN = re.compile(r"(?i)HOST(?:NAME)?$")
+#: As in `Host=db;Port=5432`, `host=db port=5432` and `Server=db,1433`.
+_CONNECTION_STRING_PORT_TEMPLATE = r"(?i)(?:(?:^|[;\s])port\s*=\s*|=\s*{}[:,])(\d{{2,5}})\b"
 #: A variable and its value that turn off the feature in one of the groups.
 _SWITCH_PATTERN = re.compile(
     r"(?i)(?:(?:ENABLED?|USE)_(\w+)|(\w+)_ENABLED?)=(?:false|0|no|off)"
@@ -58,6 +60,9 @@ def iter_addresses(service: StackService) -> Iterator[Address]:
         if key in unused:
             continue
         for host, port in find_hosts_and_ports_in_setting(text, key):
+            pattern = _CONNECTION_STRING_PORT_TEMPLATE.format(re.escape(host))
+            if not port and key in service.variables and (match := re.search(pattern, text)):
+                port = int(match[1])
             port_key = None if port else find_port_key(key, values)
             if port_key:
                 yield Address(key, text, node, host, int(values[port_key]), port_key)

@@ -74,8 +74,9 @@ unknown_host: >-
 no_resolver: "{{ service }} returns 502 for {{ host }}, because an address with a variable needs a resolver."
 empty_grpc_target: "gRPC takes the host in {{ key }} of {{ service }} for a DNS server, so every call fails."
 closed_port: "{{ caller }} calls {{ callee }} at port {{ target }}, but its container listens on {{ port }}."
+closed_check_port: "The health check of {{ service }} asks port {{ target }}, but it listens on {{ port }}."
 lost_route: >-
-  {{ proxy }} does not serve the route of {{ service }}, because {{ {
+  {{ proxy or "Traefik" }} does not serve the route of {{ service }}, because {{ {
     "network": "they have no network in common",
     "provider": "its swarm provider is not turned on",
     "socket": "it has no access to the Docker API",
