@@ -6,6 +6,9 @@ import pytest
 
 import netsim
 from netsim.analysis.experiment.judging import judge_guess
+from netsim.analysis.experiment.needs import OutOfBudget
+from netsim.analysis.experiment.runner import Runner
+from netsim.analysis.experiment.stopping import CHANGE
 from netsim.analysis.inputs.loading import loads
 from netsim.core.messages import message
 from netsim.report.text.sweep import list_blocking_guesses
@@ -72,6 +75,24 @@ def test_guessed_call_decides_no_verdict(
     result = netsim.run(scenario, effort="verdict")
 
     assert (result.status, list_named_options(result)) == (status, options)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("cpu", ["2ms", "200ms"])
+def test_guess_that_cannot_be_tried_withholds_the_verdict(tmp_path, monkeypatch, cpu):
+    decide = Runner.decide
+
+    def refuse_changes(runner, experiment, rule=None):
+        if rule is CHANGE:
+            raise OutOfBudget
+        return decide(runner, experiment, rule)
+
+    monkeypatch.setattr(Runner, "decide", refuse_changes)
+    stack = write_services(tmp_path, WEB % "api:9000", API % ("api-grpc", 4))
+    values = SHORT | BUSY | {"services.api.work.cpu": cpu}
+    scenario = netsim.load(stack, netsim.Overrides(values, load_rps=50, nodes="3x4"))
+
+    assert netsim.run(scenario, effort="verdict").status == "inconclusive"
 
 
 @pytest.mark.slow

@@ -216,7 +216,7 @@ def _name_choice(scenario: Scenario, path: PathTuple, value: str) -> NamedGuess:
     return NamedGuess(claim, f"--set {key}=VALUE", find_assumed_key(scenario, path))
 
 
-def explain_doubt(guesses: Sequence[NamedGuess], *, is_pass: bool) -> Message:
+def explain_doubt(guesses: Sequence[NamedGuess], *, is_pass: bool, is_tried: bool) -> Message:
     """Return the reason of an inconclusive check that rests on these guesses."""
     named = guesses[:MAX_NAMED_GUESSES]
     return message(
@@ -225,4 +225,5 @@ def explain_doubt(guesses: Sequence[NamedGuess], *, is_pass: bool) -> Message:
         options=[f"`{each.option}`" for each in named],
         entries=[f"`{each.entry}`" for each in named if each.entry],
         is_pass=is_pass,
+        is_tried=is_tried,
     )

@@ -29,7 +29,7 @@ from netsim.analysis.answer.step import Step
 from netsim.analysis.capacity.assumption_ranges import name_subject, predict_max_utilization
 from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.judging import judge_guess
-from netsim.analysis.experiment.needs import Need
+from netsim.analysis.experiment.needs import Need, OutOfBudget
 from netsim.analysis.experiment.new_values import load_changed_values
 from netsim.analysis.experiment.stopping import CHANGE
 from netsim.core.grouping import group_by_key
@@ -98,12 +98,19 @@ def _decides(answer: Answer, evidence: Evidence, doubt: Doubt) -> bool:
     scenario = evidence.experiment.system
     experiment = evidence.experiment.with_system(vary(scenario, doubt.estimates))
     experiment = experiment.with_values(load_changed_values(scenario, doubt.options))
-    other = answer.runner.decide(experiment, CHANGE)
+    try:
+        other = answer.runner.decide(experiment, CHANGE)
+    except OutOfBudget:  # Without a trial, the guess may still decide.
+        opposite: Status = "pass" if evidence.status == "fail" else "fail"
+        _withhold(answer, opposite, doubt.guesses, is_tried=False)
+        raise
     return bool(other.runs) and _withhold(answer, other.point_status, doubt.guesses)
 
 
-def _withhold(answer: Answer, other: Status, guesses: Sequence[NamedGuess]) -> bool:
-    reason = explain_doubt(guesses, is_pass=other == "fail")
+def _withhold(
+    answer: Answer, other: Status, guesses: Sequence[NamedGuess], *, is_tried: bool = True
+) -> bool:
+    reason = explain_doubt(guesses, is_pass=other == "fail", is_tried=is_tried)
     verdict = judge_guess(answer.verdict, other, reason)
     if verdict:
         answer.verdict[:] = verdict

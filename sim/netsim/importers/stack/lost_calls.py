@@ -197,7 +197,7 @@ def _find_unknown_addresses(
     named = {name for x in addresses for name in resolver.list_services(service.name, x.host)}
     is_closed = _sees_only_own_stack(stack, service)
     for address in {each.key: each for each in reversed(addresses)}.values():
-        host = address.host.lower()
+        host = address.host.lower().rstrip(".")
         if resolver.list_services(service.name, host):
             yield from _find_empty_grpc_target(service.name, address)
             continue

@@ -36,7 +36,8 @@ loses_data: >-
   {% if overlaps %}two copies of {{ service }} run at once, which can corrupt or split its data
   {%- else %}{{ service }} restarts without its data{% endif %}
 rests_on_guess: >-
-  {{ "The runs pass, but that" if is_pass | default(false) else "that" }} depends on the guess that {{ conditions | listed }};
+  {{ "The runs pass, but that" if is_pass | default(false) else "that" }}
+  {{ "depends" if is_tried | default(true) else "may depend" }} on the guess that {{ conditions | listed }};
   {% if entries | default([]) %}write your value, and delete {{ entries | listed(limit=2) }} under `assumed`
   {%- else %}state yours with {{ options | listed(limit=2) }}{% endif %}{{ "." if is_pass | default(false) }}
 fails_if_lasting: >-
