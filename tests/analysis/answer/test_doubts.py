@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 import netsim
@@ -11,6 +13,7 @@ from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import CHANGE
 from netsim.analysis.inputs.loading import loads
 from netsim.core.messages import message
+from netsim.report.html.run_page import render_run
 from netsim.report.text.sweep import list_blocking_guesses
 from tests.analysis.capacity.trials import judge, make_check, make_trial, make_web
 from tests.importers.stack.helpers import write_services
@@ -117,6 +120,18 @@ def test_assumed_round_trip_decides_no_latency(tmp_path, limit, values, status):
     scenario = netsim.load(stack, netsim.Overrides(SHORT | values, load_rps=50, nodes="3x4"))
 
     assert netsim.run(scenario, effort="verdict").status == status
+
+
+@pytest.mark.slow
+def test_page_marks_the_guessed_parts_of_the_latency(tmp_path):
+    stack = write_services(tmp_path, WEB % "http://api", API % ("api", 2))
+    values = SHORT | {"services.web.work.cpu": "1ms"}
+    scenario = netsim.load(stack, netsim.Overrides(values, load_rps=5, nodes="3x4"))
+
+    page = render_run(netsim.run(scenario, effort="verdict"))
+
+    options = re.findall(r'class="muted guessed">.*<code>(.*)</code>', page)
+    assert sorted(options) == ["--cpu api=TIME", "--set outside.rtt=VALUE"]
 
 
 #: 600 Mbit/s between two nodes, for which the catalog guesses 400.

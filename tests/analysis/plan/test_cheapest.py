@@ -12,7 +12,7 @@ from netsim.analysis.hardware.catalog import MachineType, load_machine_types
 from netsim.analysis.inputs.loading import loads
 from netsim.core.errors import EngineError
 from netsim.report.html.plan_page import build_cost_vs_max_load_chart
-from netsim.report.text.plan import render_plan_text
+from netsim.report.text.plan import MAX_CHEAPER_CANDIDATES, render_plan_text
 from netsim.scenario.instance_types import load_machine_catalog
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.nodes import NodeGroup
@@ -273,3 +273,14 @@ def test_offer_without_a_provider_stays_in_the_network_of_the_other_nodes() -> N
     group = make_machine("own", cores=8, price="1/h").apply_to(scenario, "node").nodes["node"]
 
     assert (group.cores, group.nic.mtu) == (8, 1450)
+
+
+@pytest.mark.slow
+def test_short_table_folds_the_cheapest_failures(tmp_path: Path) -> None:
+    file = write(tmp_path, "scenario.yaml", GLOBAL_SERVICE.replace("50/s", "200/s"))
+    plan = netsim.plan(file, cheapest="worker", catalog="aws")
+    failures = [each.status for each in plan.candidates].index("pass")
+
+    short, full = (render_plan_text(plan, verbose=x).count("FAIL: ") for x in (False, True))
+
+    assert short == MAX_CHEAPER_CANDIDATES + 1 < failures <= full

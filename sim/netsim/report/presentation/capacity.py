@@ -494,13 +494,13 @@ def describe_assumption(assumed: AssumedInput) -> AssumptionRow:
     if assumed.kind == "share":
         flag = f"--load {name}=N/s"
     value, low, high = map(_format_scenario_value, (assumed.value, assumed.low, assumed.high))
+    is_time = assumed.kind == "cpu_time" or key == "outside.rtt"
+    row = AssumptionRow(label, value, "", flag, assumed.kind in ("cores", "load"), is_time=is_time)
     if assumed.at_low_per_s is None or assumed.at_high_per_s is None:
-        return AssumptionRow(label, value, "", flag, assumed.kind in ("cores", "load"))
+        return row
     lowest, highest = sorted((assumed.at_low_per_s, assumed.at_high_per_s))
     effect = format_rps_range(lowest, highest, 2)
-    return AssumptionRow(
-        label, value, effect, flag, is_prominent=True, plausible=join_range(low, high)
-    )
+    return row._replace(effect=effect, is_prominent=True, plausible=join_range(low, high))
 
 
 def _format_scenario_value(text: str) -> str:

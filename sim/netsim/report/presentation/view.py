@@ -275,6 +275,7 @@ class AssumptionRow(NamedTuple):
         flag: The command-line option that replaces the value.
         is_prominent: Whether a short report should show the row.
         plausible: The range of plausible values. Empty if `effect` is.
+        is_time: Whether the value is a part of each request's latency.
     """
 
     input: str
@@ -283,6 +284,7 @@ class AssumptionRow(NamedTuple):
     flag: str
     is_prominent: bool
     plausible: str = ""
+    is_time: bool = False
 
 
 class FindingRow(NamedTuple):

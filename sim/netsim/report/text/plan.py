@@ -34,6 +34,8 @@ from netsim.report.text.purchase import PurchaseText
 MIN_BOTTLENECK_UTILIZATION = 0.7
 #: Without --verbose, the table of machine types ends this many rows after the answer.
 MAX_MORE_EXPENSIVE_CANDIDATES = 3
+#: And one row stands for the failed ones that come more than this many rows before it.
+MAX_CHEAPER_CANDIDATES = 12
 
 
 def render_plan_text(
@@ -269,7 +271,12 @@ def build_candidate_table(plan: PlanData, *, verbose: bool = True) -> FormattedT
     ]
     statuses = [each.status for each in plan.candidates]
     if not verbose and "pass" in statuses:
-        rows = rows[: statuses.index("pass") + 1 + MAX_MORE_EXPENSIVE_CANDIDATES]
+        answer = statuses.index("pass")
+        failed = next(index for index, each in enumerate(statuses) if each != "fail")
+        start = min(failed, answer - MAX_CHEAPER_CANDIDATES)
+        rows = rows[: answer + 1 + MAX_MORE_EXPENSIVE_CANDIDATES]
+        if start > 1:
+            rows[:start] = [(f"{start} cheaper ones", "", "", "", "FAIL: --verbose lists them")]
     return FormattedTable(("Machine", "Nodes", "Cost/month", "Headroom", "Result"), rows)
 
 
