@@ -113,6 +113,8 @@ patterns:
   browser_variable: '^(vite|next_public|nuxt_public|react_app|vue_app|expo_public|public)_'
   # Variables with the address of a site that an application puts into links and redirects.
   link_variable: '^(app_)?(front_?end|client|site|public|web_?app|ui|nextauth)(_base)?_(url|uri|origin|host|domain)$'
+  # Variables with the URLs at which a server listens, unless its code sets others.
+  listen_variable: '^(aspnetcore|dotnet)_urls$'
   # Variables for a test suite, or for a tool that only developers run.
   test_variable: '^test(ing)?_|_test(_(url|uri|dsn|host))?$|(^|_)shadow_'
   address_variable: '_(url|uri|host|endpoint)$'

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from netsim.core.messages import message
 from netsim.importers.stack.conventions import is_one_shot, list_web_ports
-from netsim.importers.stack.listeners import Listener, list_listeners
+from netsim.importers.stack.listeners import Listener, list_declared_listeners, list_listeners
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.proxies import list_proxies
 from netsim.importers.stack.service import StackService
@@ -21,7 +21,8 @@ def find_closed_ports(stack: Stack) -> Iterator[Finding]:
         is_on_host = any(stack.is_node_local(each) for each in service.networks)
         if is_on_host or not service.has_tasks or is_one_shot(service):
             continue
-        listeners = list_listeners(stack, service)
+        known = list_listeners(stack, service)
+        listeners = known or list_declared_listeners(service)
         ports = _list_request_ports(stack, service) if listeners else []
         if not ports:
             continue
@@ -34,7 +35,7 @@ def find_closed_ports(stack: Stack) -> Iterator[Finding]:
             continue
         # A Dockerfile that was chosen only for lack of another one may build another image.
         is_assumed = service.build and service.build.evidence == "only" and not service.arguments
-        yield finding.with_doubt() if is_assumed else finding
+        yield finding.with_doubt() if is_assumed or not known else finding
 
 
 def find_loopback_upstreams(stack: Stack) -> Iterator[Finding]:

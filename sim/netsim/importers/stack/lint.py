@@ -58,6 +58,7 @@ from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.lost_calls import (
     find_calls_to_closed_ports,
     find_checks_of_closed_ports,
+    find_isolated_databases,
     find_lost_dependencies,
     find_unknown_hosts,
     find_unreachable_callees,
@@ -224,6 +225,7 @@ def lint_stack(stack: Stack, calls: Sequence[StackCall]) -> list[Finding]:
         *find_unreachable_callees(stack, calls),
         *find_unknown_hosts(stack, calls),
         *find_lost_dependencies(stack, calls),
+        *find_isolated_databases(stack, calls),
         *find_calls_to_closed_ports(stack, calls),
         *find_checks_of_closed_ports(stack),
         *find_services_without_replicas(stack, calls, tree),

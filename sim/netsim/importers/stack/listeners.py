@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 
 from netsim.importers.proxies.config import Directive
 from netsim.importers.repository.files import Location
+from netsim.importers.stack.conventions import get_pattern
 from netsim.importers.stack.loader import Stack
 from netsim.importers.stack.programs import identify_service, read_options_as_program
 from netsim.importers.stack.proxies import list_proxies
@@ -20,6 +21,7 @@ from netsim.scenario.programs import OPTION_VALUE_UNKNOWN, Program
 
 _HOST_PATTERN = r"\d{1,3}(?:\.\d{1,3}){3}|localhost|\[?::1?\]?|\*|0"
 _ADDRESS_PATTERN = re.compile(rf"(?P<host>{_HOST_PATTERN})?(?:(?:^|:)(?P<port>\d{{2,5}}))?")
+_URL_PATTERN = re.compile(rf"https?://({_HOST_PATTERN}|\+):(\d{{2,5}})/?")
 _LOOPBACK_PATTERN = re.compile(r"127\.[\d.]+|localhost|\[?::1\]?")
 #: The values of each setting in a preset's `listen` that can be read.
 _PATTERN_BY_SETTING = {
@@ -70,6 +72,17 @@ def list_listeners(stack: Stack, service: StackService) -> list[Listener]:
         if re.search(rf"(?:^| )(?:\S*/)?(?:{command})(?= |$)", process.text):
             listener = _read_server_listener(stack, service, program, rules)
             return [listener] if listener else []
+    return []
+
+
+def list_declared_listeners(service: StackService) -> list[Listener]:
+    """Return the addresses in a variable such as ASPNETCORE_URLS. They are likely, but no proof."""
+    for key, node in service.get_mapping_at_path("environment").items():
+        if not get_pattern("listen_variable").search(key):
+            continue
+        urls = [_URL_PATTERN.fullmatch(each) for each in str(node.value).strip(";").split(";")]
+        if all(urls):
+            return [Listener(each[1], int(each[2]), node.location) for each in urls if each]
     return []
 
 

@@ -76,6 +76,27 @@ def find_lost_dependencies(stack: Stack, calls: Sequence[StackCall]) -> Iterator
             yield _report_no_common_network(stack, call).with_doubt()
 
 
+def find_isolated_databases(stack: Stack, calls: Sequence[StackCall]) -> Iterator[Finding]:
+    """Yield the databases that only tools can reach, even if no setting shows a call."""
+    running = stack.list_services_to_check("no-common-network")
+    apps = [each.name for each in running if infer_service_role(each) == "app"]
+    users = [n for n, x in stack.services.items() if infer_service_role(x) not in MONITORING_ROLES]
+    called = {each.to for each in calls if each.source in users}
+    for store in running if apps else ():
+        if infer_service_role(store) != "database" or store.ports or store.name in called:
+            continue
+        is_open = any(
+            stack.is_external("networks", each)
+            or stack.get_resource_setting("networks", each, "attachable")
+            or stack.get_resource_setting("networks", each, "name")
+            for each in store.networks
+        )
+        others = (name for name in users if name != store.name)
+        if not (is_open or any(stack.list_shared_networks(store.name, x) for x in others)):
+            detail = message("stack.isolated_database", services=apps, callee=store.name)
+            yield make_finding("no-common-network", store.location, detail).with_doubt()
+
+
 def _needs_store(stack: Stack, calls: Sequence[StackCall], call: StackCall) -> bool:
     caller = stack.services[call.source]
     if infer_service_role(stack.services[call.to]) not in DATA_STORE_ROLES:

@@ -99,6 +99,7 @@ guessed_nodes: >-
   {% if count > 1 %}{{ count }} nodes of {{ where }} are assumed to have it.
   {%- elif count %}{{ where }} is assumed to have it.
   {%- else %}No node is left for it, so these tasks stay pending.{% endif %}
+isolated_database: "{{ services | listed }} cannot reach {{ callee }}, which shares no network with an application."
 no_common_network: "The settings of {{ caller }} name {{ callee }}, but they have no overlay network in common."
 pinned_data: >-
   {% if label %}If only one node has {{ label }}, {{ service }} is down whenever that node is. If
