@@ -82,7 +82,7 @@ left_out:
   NodeGroup:
     machine cpu_baseline hostnames: They set or name what other keys have.
     behind_nat: It breaks the overlay networks.
-    firewall: It describes one provider, and the catalog sets it.
+    firewall public: They describe one provider, and the catalog sets them.
   FabricSpec:
     vlans reflective_relay: Only macvlan networks use them.
     leaf_spine rate: They exclude the zones of `wan`. The benchmarks have racks.
