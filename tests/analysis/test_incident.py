@@ -137,13 +137,11 @@ def test_frozen_node_fails_its_share_of_the_calls_while_it_is_frozen():
 
 
 @pytest.mark.full
-def test_changes_are_in_the_order_of_their_savings_and_include_the_keepalive():
-    recommendations = run_freeze().summary.recommendations
+def test_keepalive_comes_first_because_it_has_no_side_effect():
+    first, *_ = run_freeze().summary.recommendations
 
-    left = [each.after.failed_requests for each in recommendations]
-    assert left == sorted(left)
-    keepalive = next(each for each in recommendations[:2] if KEEPALIVE in each.set)
-    assert keepalive.after.failed_requests < keepalive.before.failed_requests / 5
+    assert KEEPALIVE in first.set
+    assert first.after.failed_requests < first.before.failed_requests / 5
 
 
 @pytest.mark.full

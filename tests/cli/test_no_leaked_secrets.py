@@ -297,3 +297,30 @@ def test_patch_quotes_no_secret_and_applies(old, is_binary, in_repository, monke
 @pytest.mark.parametrize("line", [x for x in STACK.splitlines() if MARKER_PATTERN.search(x)])
 def test_changed_line_is_shown_without_its_secret(line):
     assert not search_markers(mask_secrets(line))
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "-    proxy_pass http://auth:8000;",
+        "+    set $upstream_keycloak tasks.keycloak:8080;",
+        "+    server-template auth 8 tasks.auth:8000 check inter 1s",
+        "+    - traefik.http.services.auth.loadbalancer.healthcheck.path=/up",
+        '+    traefik.http.routers.auth.middlewares: "basic-auth,auth-retry"',
+    ],
+)
+def test_route_to_a_service_is_no_secret(line):
+    assert mask_secrets(line) == line
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "-    proxy_pass http://user:hunter@auth:8000;",
+        "-    server api api:80 check socks-password hunter",
+        "-    - traefik.http.middlewares.auth.basicauth.users=admin:hunter",
+        "-    - traefik.http.services.auth.loadbalancer.healthcheck.headers.X-Id=hunter",
+    ],
+)
+def test_secret_beside_a_route_stays_hidden(line):
+    assert "hunter" not in mask_secrets(line)

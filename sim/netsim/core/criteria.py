@@ -27,3 +27,5 @@ MIN_RUNS_FOR_T_INTERVAL = 3
 MAX_NEGLIGIBLE_FAILURES = 5
 #: Events rank by how they end. One that fails this multiple of the requests matters as much.
 MIN_FAR_WORSE_RATIO = 10
+#: A change for a fault has a side effect on the latency if it multiplies the p99 by this much.
+MIN_NOTICEABLE_SLOWDOWN = 1.5

@@ -33,6 +33,14 @@ _SECRET_VALUE_PATTERNS = (
     # A token under any name. The digest of an image is none.
     r"(\b)(?<!sha256:)(?=[A-Za-z]*\d)(?=\d*[A-Za-z])[A-Za-z\d]{16,}",
 )
+#: The parts of a proxy's configuration that name a service, which may well be called `auth`.
+_ROUTING_PATTERN = re.compile(
+    r"((?:proxy|fastcgi|uwsgi|scgi|grpc)_pass +(?:\w+://)?\$?[\w.:-]+;"
+    r"|(?:set \$upstream_\w+|zone [\w-]+) [\w.:-]+;"
+    r"|^[ +-]\s*server(?:-template +\S+ +[\d-]+| +[\w.-]+)? +[\w.-]+:\d+(?![^\s;])"
+    r"""|traefik\.http\.routers\.[\w-]+\.middlewares["']?[=:] *["']?[\w@,-]+"""
+    r"|traefik\.http\.\w+\.[\w-]+(?=\.(?:retry|loadbalancer\.(?:strategy|\w*check(?!\.head)))))"
+)
 #: Numbers, UUIDs, hashes, tokens and email addresses, but not `v2`, `oauth2` or `getUserName`.
 _IDENTIFIER_PATTERN = re.compile(r"^\d|\d.*\d|[@%=;:]|.{40}|^(?=.{8})(?=.*[A-Z]).*\d[A-Za-z]")
 #: The segment after one of these is usually a person's name or a token.
@@ -50,9 +58,10 @@ MIN_SHARE_PER_PERSONAL_SEGMENT = 0.1
 
 def mask_secrets(text: str) -> str:
     """Replace the likely secrets in a line of a file or in a command by `***`."""
+    parts = _ROUTING_PATTERN.split(text)
     for pattern in _SECRET_VALUE_PATTERNS:
-        text = re.sub(pattern, r"\1***", text)
-    return text
+        parts[::2] = [re.sub(pattern, r"\1***", each) for each in parts[::2]]
+    return "".join(parts)
 
 
 def hide_token(name: str) -> str:

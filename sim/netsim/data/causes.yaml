@@ -112,11 +112,11 @@ task_stopped: {traits: [proportional], proposals: [detect_close, serve_after_sig
   faster_balancer_check, proxy_retries, call_retries, routing_mesh, retries]}
 grace_period: {traits: [proportional], proposals: [grace_period]}
 daemon_stop: {traits: [proportional], reason: no_change.daemon_stop}
-undetected_node: {traits: [proportional, holds_workers], proposals: [usual_heartbeat, faster_active_check, proxy_retries,
+undetected_node: {traits: [proportional, holds_workers], proposals: [usual_heartbeat, faster_active_check, proxy_retries, next_task,
   active_check, usual_polling, balancer_check, faster_balancer_check, faster_vrrp, balancer_algorithm, entry_nodes,
   call_retries, retries], reason: no_change.undetected}
 stale_backends: {traits: [proportional], proposals: [proxy_vip, serve_after_sigterm, resolve_again, any_address,
-  poll_faster, faster_active_check, active_check, proxy_retries]}
+  poll_faster, faster_active_check, active_check, proxy_retries, next_task]}
 dead_connection: {traits: [proportional, holds_workers], proposals: [close_on_timeout, client_options, call_timeouts,
   follow_primary, no_retries, call_retries, nodes]}
 no_backend: {traits: [proportional], proposals: [first_replica, lenient_active_check, lenient_passive_check, start_first,

@@ -205,6 +205,7 @@ changes:
     scope: proxies
     unless: [active_check]
     set: {active_check: {interval: 2s, timeout: 1s, failures: 1}}
+    side_effects: [change.ejects_slow_tasks]
     manual: application
   change.faster_active_check:
     {scope: calls, at_most: {active_check.interval: 2s, active_check.timeout: 1s, active_check.failures: 2}, manual: application}
@@ -243,6 +244,12 @@ changes:
     scope: proxies
     unless: [retries.max, retries.try_all_backends]
     set: {retries: {max: 2, retry_on: no-connection}}
+    at_most: {connect_timeout: 250ms}
+    manual: application
+  change.next_task:
+    scope: proxies
+    requires: [retries.is_enabled]
+    set: {retries.same_backend: false}
     at_most: {connect_timeout: 250ms}
     manual: application
   change.call_retries:
@@ -303,6 +310,7 @@ real_settings:
   services.*.active_check*: "{name}: check inter and fall (HAProxy), or the labels loadbalancer.healthcheck.* (Traefik)"
   services.*.passive_check*: "{name}: max_fails and fail_timeout (nginx), or max_fails and fail_duration (Caddy)"
   services.*.retries*=*no-connection*: "{name}: proxy_next_upstream (nginx), option redispatch (HAProxy), or the retry middleware (Traefik)"
+  services.*.discovery: "{name}: valid= of the resolver (nginx), timeout resolve (HAProxy), refresh (Caddy), or refreshSeconds (Traefik)"
   services.*.algorithm: "{name}: least_conn (nginx, Caddy), or balance leastconn (HAProxy)"
   swarm.dispatcher_heartbeat: docker swarm update --dispatcher-heartbeat {value}
   networks.*.subnet: "networks.{name}.ipam.config: [{{subnet: {value}}}]"

@@ -37,6 +37,13 @@ def substitute_files(texts: Mapping[str, str]) -> Iterator[None]:
         _SUBSTITUTED_TEXTS.reset(token)
 
 
+def get_substitute(path: str) -> bytes | None:
+    """Return the contents that `substitute_files` has given a file, if any."""
+    texts = _SUBSTITUTED_TEXTS.get()
+    text = texts.get(os.path.realpath(path)) if texts else None
+    return None if text is None else text.encode()
+
+
 def read_text(
     path: str,
     scope: FileScope,
@@ -56,10 +63,8 @@ def read_text(
     Raises:
         ScenarioError: The file cannot be read, is too large, or is not text.
     """
-    if texts := _SUBSTITUTED_TEXTS.get():
-        real_path = os.path.realpath(path)
-        if real_path in texts:
-            return decode_text(texts[real_path].encode(), path)
+    if (substitute := get_substitute(path)) is not None:
+        return decode_text(substitute, path)
     try:
         raw = scope.read(path, MAX_FILE_BYTES + 1)
     except OutsideRepositoryError as error:

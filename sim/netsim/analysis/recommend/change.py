@@ -18,6 +18,7 @@ from netsim.analysis.experiment.new_values import KeyPathT, format_overrides, lo
 from netsim.analysis.recommend.catalog import COSTS, ChangeKind, load_change_catalog
 from netsim.core.messages import Message, message
 from netsim.core.units import parse_memory
+from netsim.importers.proxies.cures import ProxyCure
 from netsim.network.build import build_model
 from netsim.network.drivers.validation import NetworkDriverValidator
 from netsim.network.limits.cpu_limits import find_smallest_node
@@ -60,6 +61,7 @@ class ScenarioChange(NamedTuple):
             the scenario again.
         parts: The changes that were combined into this one.
         label: The label of a service that makes this change in a stack file, if set to true.
+        proxy_cures: The lines that make it in the configuration of known proxies.
     """
 
     values_by_key_path: Mapping[PathTuple, Any]
@@ -69,6 +71,7 @@ class ScenarioChange(NamedTuple):
     cli_additions: Mapping[str, str] = {}
     parts: tuple[ScenarioChange, ...] = ()
     label: str = ""
+    proxy_cures: tuple[ProxyCure, ...] = ()
 
     @classmethod
     def from_keys_and_value(
@@ -217,6 +220,7 @@ class ScenarioChange(NamedTuple):
             {**self.cli_additions, **other.cli_additions},
             parts,
             self.label or other.label,
+            tuple(cure for part in parts for cure in part.proxy_cures),
         )
 
 

@@ -8,6 +8,7 @@ from netsim.analysis.capacity.diagnosis import MIN_CAUSE_SHARE, Diagnosis
 from netsim.analysis.recommend.change import ScenarioChange, join_changes
 from netsim.analysis.recommend.proposals import propose_by_name, propose_changes
 from netsim.analysis.recommend.proposals.phases import propose_shorter_time
+from netsim.analysis.recommend.proxy_cures import adapt_to_proxies
 from netsim.core.cause import Cause, get_cause_kind, has_trait
 from netsim.core.grouping import group_by_key, sum_by_key
 from netsim.network.model.entities import Model
@@ -74,6 +75,20 @@ def propose_for_silent_connections(
         yield join_changes(changes)
 
 
+def list_causes_of_hangs(records: Iterable[RunRecord]) -> list[tuple[str, str]]:
+    """Return the causes that the calls which got no answer would have after a crash.
+
+    Their callers cannot tell a task that is gone from one that is frozen or cut off.
+    """
+    failures = [each for run in records for each in run.failures]
+    stale = {name for each in failures for name in each.unanswered_callees}
+    dead = {name for each in failures for name in each.silent_callees}
+    return [
+        *(("stale_backends", name) for name in sorted(stale)),
+        *(("dead_connection", name) for name in sorted(dead)),
+    ]
+
+
 def iter_event_causes(causes: Iterable[tuple[str, str]]) -> Iterator[tuple[str, str]]:
     """Yield the codes and places of an event's causes, and what can be behind them."""
     for code, where in causes:
@@ -96,7 +111,8 @@ def propose_shorter_phases(scenario: Scenario, event: ExplainedEvent) -> Iterato
             cause = Diagnosis(scenario, format_key_path(path[2:]), str(path[1]))
         if not get_cause_kind(cause.code).proposals:
             if share >= MIN_OTHER_PHASE_SHARE:
-                yield from propose_shorter_time(scenario, path)
+                shorter = propose_shorter_time(scenario, path)
+                yield from (adapt_to_proxies(scenario, each) for each in shorter)
         elif setting == longest or share >= MIN_JOINED_PHASE_SHARE:
             proposed = [each for each in propose_changes(cause) if each.is_allowed(scenario)]
             boldest += proposed[-1:]

@@ -31,12 +31,12 @@ from netsim.analysis.recommend.event_causes import (
     choose_cause_to_fix,
     identify_cause,
     iter_event_causes,
+    list_causes_of_hangs,
     list_main_causes,
     propose_changes_for_warnings,
     propose_for_silent_connections,
     propose_shorter_phases,
 )
-from netsim.analysis.recommend.patch import describe_edits
 from netsim.analysis.recommend.performance import (
     compare_performance,
     extrapolate_outage,
@@ -45,6 +45,7 @@ from netsim.analysis.recommend.performance import (
     measure_performance,
 )
 from netsim.analysis.recommend.proposals import propose_changes
+from netsim.analysis.recommend.proxy_cures import describe_files_and_lines
 from netsim.analysis.recommend.rebalancing import list_rebalancing_notes
 from netsim.analysis.recommend.search import (
     Assessment,
@@ -246,7 +247,9 @@ class EventImpact(Assessment):
             if scenario.operations:
                 causes.extend(restarts)
         if is_significant and is_about_requests(self.cause) and self._event:
-            yield from propose_for_silent_connections(scenario, self.evidence.records)
+            records = self.evidence.records
+            causes += list_causes_of_hangs(records)
+            yield from propose_for_silent_connections(scenario, records)
             yield from propose_shorter_phases(scenario, self._event)
             yield from self._warning_proposals
         for code, where in dict.fromkeys(iter_event_causes(causes)):
@@ -447,7 +450,7 @@ def build_recommendation(
         title=change.title,
         notes=change.list_notes() + list_rebalancing_notes(scenario, changed),
         set=dict(change.cli_overrides),
-        **describe_edits(scenario, change),
+        **describe_files_and_lines(scenario, change),
         before=before,
         after=after,
         price_per_h=price.per_h if price else None,

@@ -63,8 +63,8 @@ class Patcher:
         #: The scenario file. None if the scenario was generated for a stack file.
         self._scenario_file = None if own in stack_files else own
         read = scenario.file_scope.read
-        self._env_files = list(map(os.path.realpath, self._stack.env_files if self._stack else ()))
-        self._stack_files = [*stack_files, *self._env_files]
+        self.env_files = list(map(os.path.realpath, self._stack.env_files if self._stack else ()))
+        self._stack_files = [*stack_files, *self.env_files]
         files = (own, *map(os.path.realpath, scenario.base_files), *self._stack_files)
         self.texts = {path: decode_exactly(read(path)) for path in files}
         self._edited: dict[str, EditedFiles] = {repr([]): EditedFiles(self.texts, scenario)}
@@ -92,12 +92,12 @@ class Patcher:
             return edited.scenario
         key = _build_key(changes)
         if key not in self._scenarios:
-            self._scenarios[key] = self._load(edited.texts, edited.manual)
+            self._scenarios[key] = self.load(edited.texts, edited.manual)
         return self._scenarios[key]
 
     def build_patch(self, changes: Sequence[ScenarioChange]) -> FilePatch:
         """Return the edits of the files for those of the changes that are not manual."""
-        return FilePatch(self.texts, self.edit(changes).texts, self._env_files)
+        return FilePatch(self.texts, self.edit(changes).texts, self.env_files)
 
     def edits_stack(self, changes: Sequence[ScenarioChange]) -> bool:
         """Return whether the changes alter a stack file."""
@@ -108,7 +108,7 @@ class Patcher:
         """Return the old and the new `version` of the stack files in which the edits raise it."""
         pairs = []
         for path, text in self.edit(changes).texts.items():
-            if path in self._env_files:
+            if path in self.env_files:
                 continue
             old, new = (parse_spans(each).find(("version",)) for each in (self.texts[path], text))
             if old and new and old.target.value != new.target.value:
@@ -130,10 +130,10 @@ class Patcher:
         # A value that only the scenario has describes the application, and deploys nothing.
         if needs_stack_edit and all(texts[x] == earlier.texts[x] for x in self._stack_files):
             raise YamlEditError("a stack file has no such key")
-        scenario = self._load(texts)
+        scenario = self.load(texts)
         if editor and _count_rejections(scenario) > _count_rejections(earlier.scenario):
             editor.raise_version()
-            scenario = self._load(texts)
+            scenario = self.load(texts)
         if _count_rejections(scenario) > _count_rejections(earlier.scenario) or not all(
             _has_value(scenario, path, value) for path, value in change.values_by_key_path.items()
         ):
@@ -170,7 +170,8 @@ class Patcher:
             if not is_same and (old or (new and not only_existing)):
                 texts[file] = set_value(texts[file], path, new)
 
-    def _load(self, texts: Mapping[str, str], manual: Iterable[ScenarioChange] = ()) -> Scenario:
+    def load(self, texts: Mapping[str, str], manual: Iterable[ScenarioChange] = ()) -> Scenario:
+        """Return the scenario of some texts, with the manual changes as overrides."""
         overrides = self._overrides
         for change in manual:
             overrides = overrides.with_values(change.cli_overrides)

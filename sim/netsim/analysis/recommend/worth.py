@@ -95,8 +95,10 @@ def _is_within_noise(old: ThresholdResult, new: ThresholdResult) -> bool:
 
 
 def _compare_checks(old: ThresholdResult, new: ThresholdResult) -> _Effect:
-    if new.value is None and old.value is not None and new.status != "pass":
-        return _Effect.WORSE  # If all requests fail, there is no latency.
+    has_lost_value = new.value is None and old.value is not None and new.status != "pass"
+    # If all requests fail, there is no latency. An error rate is only withheld if it would pass.
+    if has_lost_value and new.kind != "errors":
+        return _Effect.WORSE
     if not is_missed(new):
         return _Effect.BETTER
     if old.value is None or new.value is None:

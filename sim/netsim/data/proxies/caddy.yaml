@@ -105,3 +105,20 @@ ignored:
   # Directives that rewrite or filter requests. Their cost is part of the CPU time.
   - '@\S+|header\w*|request_(header|body)|redir|respond|rewrite|uri|method|vars|map|abort|error'
   - 'basic_?auth|encode|compression|trusted_proxies\w*|client_ip_headers|flush_interval|\w+_buffers?'
+
+cures:
+  active_check: &check
+    - lines: [route: health_uri /, route: 'health_interval {interval}', route: 'health_timeout {check_timeout}']
+      note: change.check_path
+  faster_active_check: *check
+  passive_check: &passive [{lines: [route: 'max_fails {max_fails}', route: 'fail_duration {fail_timeout}']}]
+  lenient_passive_check: *passive
+  proxy_retries: &retries [{lines: [route: 'lb_retries {retries}', &dial {transport: 'dial_timeout {connect_timeout}'}]}]
+  call_retries: *retries
+  next_task: &connect [{lines: [*dial]}]
+  longer_connect_timeout: *connect
+  call_timeouts: &timeout [{lines: [transport: 'response_header_timeout {timeout}']}]
+  timeout: *timeout
+  poll_faster: &poll [{lines: [dynamic: 'refresh {discovery}']}]
+  usual_polling: *poll
+  least_connections: [{lines: [route: lb_policy least_conn]}]

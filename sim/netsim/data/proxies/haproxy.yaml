@@ -167,3 +167,28 @@ ignored:
   - '(http-request (allow|deny|return)|tcp-request)(?!.*(_rate|_cur|_cnt|track-))'
   # Timeouts that only slow or idle clients reach.
   - 'timeout (client-fin|http-keep-alive|tunnel|server-fin|tarpit)'
+
+cures:
+  # `inter` is also the time that a check gets.
+  active_check: &check [{lines: [server: 'check inter {check_timeout} fall {failures}']}]
+  faster_active_check: *check
+  lenient_active_check: [{lines: [server: 'check inter {check_period} fall {failures}']}]
+  passive_check: []  # `observe` needs an active check to bring a server back.
+  proxy_retries: &retries
+    - lines:
+        - backend: retries {retries}
+        - &redispatch {backend: option redispatch 1}
+        - &dial {backend: 'timeout connect {connect_timeout}'}
+  call_retries: *retries
+  next_task: [{lines: [*redispatch, *dial]}]
+  longer_connect_timeout: [{lines: [*dial]}]
+  call_timeouts: &timeout [{lines: [backend: 'timeout server {timeout}']}]
+  timeout: *timeout
+  poll_faster: &poll [{lines: [resolvers: 'timeout resolve {discovery}']}]
+  usual_polling: *poll
+  resolve_again:
+    - lines:
+        - resolvers: nameserver docker 127.0.0.11:53
+        - resolvers: timeout resolve {discovery}
+        - server: resolvers docker init-addr libc,none
+  least_connections: [{lines: [backend: balance leastconn]}]

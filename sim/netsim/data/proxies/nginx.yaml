@@ -183,3 +183,24 @@ ignored:
   - 'limit_(req|conn)_status|[a-z]+_(cache_\w+|no_cache)|proxy_protocol|proxy_pass_request_body'
   # Buffers and pools, which change where data is kept, but reject no ordinary request.
   - '\w*buffer\w*|\w+_(temp_file\w*|pool|chunk)_size|client_body_in_file_only|reset_timedout_connection'
+
+cures:
+  active_check: []  # Only NGINX Plus has one.
+  passive_check: &passive [{lines: [server: 'max_fails={max_fails} fail_timeout={fail_timeout}']}]
+  lenient_passive_check: *passive
+  proxy_retries: &retries
+    - lines:
+        - route: proxy_next_upstream error timeout;
+        - route: proxy_next_upstream_tries {attempts};
+        - &dial {route: 'proxy_connect_timeout {connect_timeout};'}
+  call_retries: *retries
+  next_task: &connect [{lines: [*dial]}]
+  longer_connect_timeout: *connect
+  call_timeouts: &timeout [{lines: [route: 'proxy_read_timeout {timeout};']}]
+  timeout: *timeout
+  poll_faster: &poll [{lines: [&resolver {resolver: 'resolver 127.0.0.11 valid={discovery};'}]}]
+  usual_polling: *poll
+  resolve_again:
+    - {since: [1, 27, 3], lines: [upstream: 'zone {callee} 64k;', server: resolve, *resolver]}
+    - {lines: [*resolver, variable: 'set $upstream_{callee} {address};']}
+  least_connections: [{lines: [upstream: least_conn;]}]

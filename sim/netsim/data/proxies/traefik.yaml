@@ -120,3 +120,32 @@ ignored:
   - 'compress|buffering\.mem\w+bytes|contenttype|loadbalancer\.(responseforwarding|proxyprotocol)'
   # A middleware from elsewhere, unless its name suggests that it shapes traffic.
   - 'missing middleware(?!.*(limit|throttl|retry|breaker|inflight|buffer|cache))'
+
+cures:
+  active_check: &check
+    - lines:
+        - service: loadbalancer.healthcheck.path=/
+        - service: loadbalancer.healthcheck.interval={interval}
+        - service: loadbalancer.healthcheck.timeout={check_timeout}
+      note: change.check_path
+  faster_active_check: *check
+  passive_check:
+    - since: [3, 6]
+      lines:
+        - service: loadbalancer.passivehealthcheck.maxfailedattempts={max_fails}
+        - service: loadbalancer.passivehealthcheck.failurewindow={fail_timeout}
+  proxy_retries:
+    - lines:
+        - middleware: retry.attempts={attempts}
+        - &dial {static: 'serversTransport.forwardingTimeouts.dialTimeout={connect_timeout}'}
+  call_retries: []  # The middleware never repeats a request that has been sent.
+  next_task: &connect [{lines: [*dial]}]
+  longer_connect_timeout: *connect
+  call_timeouts: &timeout [{lines: [static: 'serversTransport.forwardingTimeouts.responseHeaderTimeout={timeout}']}]
+  timeout: *timeout
+  poll_faster: &poll
+    - {since: [3], lines: [static: 'providers.swarm.refreshSeconds={discovery}']}
+    - {before: [3], lines: [static: 'providers.docker.swarmModeRefreshSeconds={discovery}']}
+  usual_polling: *poll
+  least_connections: [{since: [3, 4], lines: [service: loadbalancer.strategy=p2c]}]
+  close_on_timeout: []

@@ -42,7 +42,7 @@ options:
     directive: '(?i:(?:providers\.\w+\.)?(?:swarmmode)?refreshseconds)'
     variables:
       [TRAEFIK_PROVIDERS_SWARM_REFRESHSECONDS, TRAEFIK_PROVIDERS_DOCKER_SWARMMODEREFRESHSECONDS]
-    pattern: '([1-9]\d{0,4})s?'
+    pattern: '([1-9]\d{0,4})s?[},]*'
     default: 15
     source: >-
       https://doc.traefik.io/traefik/reference/install-configuration/providers/swarm/

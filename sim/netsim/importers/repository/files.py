@@ -22,6 +22,7 @@ from netsim.scenario.file_scope import (
     is_shared_folder,
 )
 from netsim.scenario.findings import Finding, make_finding
+from netsim.scenario.text_files import get_substitute
 
 MAX_FILE_BYTES = 500_000
 #: The size of all files that are read from one repository.
@@ -98,7 +99,7 @@ class Repository:
         name = os.path.basename(path)
         limit = min(MAX_FILE_BYTES, self._bytes_left)
         try:
-            raw = FileScope(self.root).read(path, limit + 1)
+            raw = get_substitute(path) or FileScope(self.root).read(path, limit + 1)
         except OutsideRepositoryError:
             self.add_note((path, 0), message("repository.outside", name=name))
             return None

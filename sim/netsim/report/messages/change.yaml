@@ -104,9 +104,7 @@ graceful_shutdown: >-
   let {{ service }} handle SIGTERM by closing its idle connections, finishing its requests and exiting within {{ period_s | duration }}
 retry_until_restarted: let {{ callers | listed }} retry requests to {{ service }} until it has restarted
 connect_timeout: give {{ callers | listed }} a timeout of {{ timeout_s | duration }} for connecting to {{ service }}
-resolve_again: >-
-  resolve {{ service }} again every {{ interval_s | duration }} (nginx: resolver 127.0.0.11 valid={{ interval_s }}s,
-  and a variable in proxy_pass)
+resolve_again: resolve {{ service }} again every {{ interval_s | duration }}
 proxy_vip: >-
   let {{ proxy }} call the VIP of {{ service }}: add {{ label }}=true to the deploy.labels of {{ service }}
 assume: assume that a guess is wrong
@@ -128,10 +126,7 @@ restart_policy: >-
 replicas_per_node: allow {{ new }} replicas of {{ service }} per node instead of {{ old }}
 cpu_reservation: lower the CPU reservation of {{ service }} from {{ old | number }} to {{ new | number }}
 standby: add a standby for {{ service }} on another node, with automatic failover
-poll_faster: >-
-  let {{ caller }} refresh its task list every second
-  ({% if uses_dns %}valid= of nginx's resolver, refresh in Caddy, or timeout resolve in HAProxy
-  {%- else %}Traefik: providers.swarm.refreshSeconds=1{% endif %})
+poll_faster: let {{ caller }} refresh its task list every second
 routing_mesh: publish the ports of {{ service }} through the routing mesh
 balancer_algorithm: let the load balancer choose a node at random
 entry_nodes: let the load balancer use all {{ groups | nodes }}
@@ -153,12 +148,12 @@ least_connections: let {{ names | listed(limit=3) }} send each request to the ta
 balancer_check: let the load balancer check the nodes ({{ settings | join(", ") }})
 faster_balancer_check: let the load balancer detect a lost node sooner ({{ settings | join(", ") }})
 faster_vrrp: let keepalived move the VIP sooner ({{ settings | join(", ") }})
-active_check: let {{ names | listed(limit=3) }} check the health of each {{ callees | listed(limit=3) }} task ({{ settings | join(", ") }})
-faster_active_check: let the health check of {{ names | listed(limit=3) }} detect a lost task sooner ({{ settings | join(", ") }})
-lenient_active_check: let the health check of {{ names | listed(limit=3) }} tolerate slow responses ({{ settings | join(", ") }})
-passive_check: let {{ names | listed(limit=3) }} eject the tasks of {{ callees | listed(limit=3) }} that fail ({{ settings | join(", ") }})
-lenient_passive_check: let {{ names | listed(limit=3) }} eject tasks less readily ({{ settings | join(", ") }})
-usual_polling: let {{ names | listed(limit=3) }} refresh its task list more often ({{ settings | join(", ") }})
+active_check: let {{ names | listed(limit=3) }} check the health of each {{ callees | listed(limit=3) }} task{% if settings %} ({{ settings | join(", ") }}){% endif %}
+faster_active_check: let the health check of {{ names | listed(limit=3) }} detect a lost task sooner{% if settings %} ({{ settings | join(", ") }}){% endif %}
+lenient_active_check: let the health check of {{ names | listed(limit=3) }} tolerate slow responses{% if settings %} ({{ settings | join(", ") }}){% endif %}
+passive_check: let {{ names | listed(limit=3) }} eject the tasks of {{ callees | listed(limit=3) }} that fail{% if settings %} ({{ settings | join(", ") }}){% endif %}
+lenient_passive_check: let {{ names | listed(limit=3) }} eject tasks less readily{% if settings %} ({{ settings | join(", ") }}){% endif %}
+usual_polling: let {{ names | listed(limit=3) }} refresh its task list more often{% if settings %} ({{ settings | join(", ") }}){% endif %}
 usual_heartbeat: restore Swarm's default heartbeat ({{ settings | join(", ") }})
 convergence: let the switches reroute sooner ({{ settings | join(", ") }})
 link_monitoring: monitor the bonded links of the {{ names | nodes(limit=3) }} more often ({{ settings | join(", ") }})
@@ -179,11 +174,12 @@ server_keepalive: let {{ names | listed(limit=3) }} keep idle connections open f
 receive_buffer: enlarge the UDP receive buffer of {{ names | listed(limit=3) }} ({{ settings | join(", ") }})
 queue_size: enlarge the queue {{ names | listed(limit=3) }} ({{ settings | join(", ") }})
 prefetch: let the consumers of {{ names | listed(limit=3) }} reserve fewer messages ({{ settings | join(", ") }})
-proxy_retries: let {{ names | listed(limit=3) }} try another task if it cannot connect ({{ settings | join(", ") }})
-call_retries: let {{ names | listed(limit=3) }} retry the calls to {{ callees | listed(limit=3) }}, if they are idempotent ({{ settings | join(", ") }})
+proxy_retries: let {{ names | listed(limit=3) }} try another task if it cannot connect{% if settings %} ({{ settings | join(", ") }}){% endif %}
+next_task: let {{ names | listed(limit=3) }} move on sooner from a task that does not answer{% if settings %} ({{ settings | join(", ") }}){% endif %}
+call_retries: let {{ names | listed(limit=3) }} retry the calls to {{ callees | listed(limit=3) }}, if they are idempotent{% if settings %} ({{ settings | join(", ") }}){% endif %}
 parallel_calls: let {{ names | listed(limit=3) }} make the calls to {{ callees | listed(limit=3) }} in parallel
 dns_cache: cache DNS responses in {{ names | listed(limit=3) }}
-longer_connect_timeout: give {{ names | listed(limit=3) }} more time to connect to {{ callees | listed(limit=3) }} ({{ settings | join(", ") }})
+longer_connect_timeout: give {{ names | listed(limit=3) }} more time to connect to {{ callees | listed(limit=3) }}{% if settings %} ({{ settings | join(", ") }}){% endif %}
 longer_user_timeout: let {{ names | listed(limit=3) }} wait longer before it closes a silent connection ({{ settings | join(", ") }})
 detect_close: let {{ names | listed(limit=3) }} discard pooled connections that {{ callees | listed(limit=3) }} has closed
 close_on_timeout: let {{ names | listed(limit=3) }} close a connection on which a request has timed out
@@ -212,7 +208,23 @@ bond_hash: spread the traffic of the {{ names | nodes(limit=3) }} over their bon
 packet_rate: use {{ names | nodes(limit=3) }} without a limit on packets or single flows
 switch_buffers: give each switch port a larger buffer ({{ settings | join(", ") }})
 
+# The lines of a proxy's own configuration. `place` is that of data/proxies.
+proxy_lines: >-
+  {% if program == "traefik" and place == "static" %}{{ proxy }}: --{{ lines | join(" --") }}
+  {%- elif program == "traefik" and place == "middleware" %}labels of {{ service }}: traefik.http.middlewares.NAME.{{ lines[0] }},
+  and NAME in the middlewares of its router
+  {%- elif program == "traefik" %}labels of {{ service }}: traefik.http.services.NAME.{{ lines | join(", .") }}
+  {%- else %}{{ proxy }},
+  {{ {"route": "in reverse_proxy" if program == "caddy" else "in the location", "resolver": "as the resolver",
+      "variable": "for proxy_pass", "upstream": "in the upstream block", "server": "on each server line",
+      "backend": "in the backend", "resolvers": "in the resolvers section", "transport": "in transport http",
+      "dynamic": "in dynamic a"}[place] }} for {{ service }}: {{ lines | join(" " if program == "nginx" else ", ") }}
+  {%- endif %}
+
 # Notes on recommendations: complete sentences.
+check_path: The path of the check must answer with status 2xx, or the proxy takes every task out.
+ejects_slow_tasks: A busy task that answers its check late is then taken out too.
+new_config_name: Swarm cannot change a config, so deploy the edited file under a new config name.
 stays_in_rotation: A task then gets requests even if it cannot reach that service.
 shares_state: Connections that the application opens while it loads are then shared by all workers.
 keeps_leaks: A worker that leaks memory then keeps growing.

@@ -27,9 +27,10 @@ def describe_failure_period(result: ResultData, event: FailoverMetrics, name: st
     command = result.manifest.command
     if command and command.events and period.event_s is not None:
         during = round(period.during)
+        later = round(event.failed_requests) - during
         sentences.append(
-            f"{during:,} requests failed during {name} ({format_seconds(period.event_s)}), "
-            f"and {round(event.failed_requests) - during:,} after it."
+            f"Of the failed requests, {during:,} were sent before {name} was over "
+            f"({format_seconds(period.event_s)}), and {later:,} later."
         )
     outage_s = event.outage_s.value or 0.0
     if outage_s < min(MIN_COVERED_SHARE * period.span_s, period.span_s - MIN_UNCOVERED_S):

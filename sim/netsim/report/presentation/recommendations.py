@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 
+from netsim.core.criteria import MIN_NOTICEABLE_SLOWDOWN
 from netsim.core.formatting import (
     format_count,
     format_duration,
@@ -44,8 +45,6 @@ from netsim.results.schema.thresholds import ThresholdResult
 
 # A figure that gets worse by less than this factor is probably noise, not a trade-off.
 MIN_WORSENING_FACTOR_FOR_TRADE_OFF = 1.05
-# A recommendation for a fault mentions latency only if it multiplies the p99 by this much.
-MIN_REPORTED_P99_SLOWDOWN_FACTOR = 1.5
 #: The notes that even a full screen shows.
 _CAVEAT_CODES = (
     "change.next_problem",
@@ -215,7 +214,8 @@ def describe_recommendation(
             effect = effects[index]
             effects[index] = effect._replace(label=effect.label.replace(condition, ""))
     title = to_sentence(render(recommendation.title))
-    settings = tuple(x for x in list_real_settings(recommendation.set) if x not in title)
+    command = result.manifest.command
+    settings = tuple(x for x in _list_settings(recommendation) if x not in title)
     return RecommendationView(
         title,
         " ".join(notes),
@@ -229,7 +229,16 @@ def describe_recommendation(
         recommendation.is_first_step,
         settings if recommendation.edits_stack else (),
         recommendation.set,
+        bool(command and command.events),
     )
+
+
+def _list_settings(recommendation: Recommendation) -> list[str]:
+    """Return what to set in the real system. A known proxy gets only its own lines."""
+    lines = recommendation.proxy_settings
+    proxies = tuple(f"services.{each.params['proxy']}.calls" for each in lines)
+    others = {key: x for key, x in recommendation.set.items() if not key.startswith(proxies)}
+    return [*map(render, lines), *list_real_settings(others)]
 
 
 def _name_stack_file(setting: str) -> str:
@@ -368,7 +377,7 @@ def _iter_recommendation_effects(
             yield RecommendationEffect(caption + condition, old, new, is_worse)
     has_latency = "latency" not in shown and "cpu" not in result.summary.unknowns
     if before.p99_s and after.p99_s and has_latency:
-        is_slower = after.p99_s >= MIN_REPORTED_P99_SLOWDOWN_FACTOR * before.p99_s
+        is_slower = after.p99_s >= MIN_NOTICEABLE_SLOWDOWN * before.p99_s
         if is_slower or recommendation.goal in ("thresholds", "capacity"):
             yield RecommendationEffect(
                 "p99 latency",

@@ -248,6 +248,7 @@ class RecommendationView(NamedTuple):
         is_first_step: Whether a change that goes further follows.
         settings_in_diff: The keys that `diff` sets in a stack file.
         values: The values of `flags`, by path.
+        is_for_incident: Whether it is about the events of `--event`.
     """
 
     title: str
@@ -262,6 +263,7 @@ class RecommendationView(NamedTuple):
     is_first_step: bool = False
     settings_in_diff: tuple[str, ...] = ()
     values: Mapping[str, str] = {}
+    is_for_incident: bool = False
 
 
 class AssumptionRow(NamedTuple):

@@ -60,6 +60,8 @@ from netsim.results.schema.summary import Summary
 from netsim.results.schema.workloads import WorkloadMetrics
 
 MAX_FAILED_THRESHOLDS_KEPT = 5
+#: The first diff for an incident stays on a full screen, up to this length.
+MAX_ESSENTIAL_DIFF_LINES = 12
 HEADLINE_LATENCY_PERCENTILES = ("p50", "p95", "p99")
 RECOVERY_MILESTONE_LABELS = {
     "exit_detected_s": "Exit detected",
@@ -467,7 +469,9 @@ def _list_recommendations(view: RunView, *, verbose: bool) -> Iterator[SectionCo
             details.append(each.caveat)
         details += each.steps
         if each.diff and (verbose or not each.steps):
-            details.append(DiffText(each.diff, each.flags, each.settings_in_diff))
+            is_short = each.diff.count("\n") <= MAX_ESSENTIAL_DIFF_LINES
+            is_essential = number == 1 and each.is_for_incident and is_short
+            details.append(DiffText(each.diff, each.flags, each.settings_in_diff, is_essential))
         if verbose or each.is_manual or each.steps or not each.diff:
             details.append(UnwrappedCommandText(each.flags))
         yield ListEntry(f"{number}.", each.title, details)

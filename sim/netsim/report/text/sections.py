@@ -35,11 +35,15 @@ class UnwrappedCommandText(NamedTuple):
 
 
 class DiffText(NamedTuple):
-    """The lines of a diff. Without room for it, its `settings` and options take its place."""
+    """The lines of a diff. Without room for it, its `settings` and options take its place.
+
+    One that `is_essential` stays in every form of its section.
+    """
 
     text: str
     flags: str
     settings: Sequence[str] = ()
+    is_essential: bool = False
 
 
 class ListEntry(NamedTuple):
@@ -159,7 +163,7 @@ def _shorten_entry(block: SectionContentBlock, length: Length) -> SectionContent
         return block
     short: list[str | UnwrappedCommandText | DiffText] = []
     for detail in block.details:
-        if isinstance(detail, DiffText):
+        if isinstance(detail, DiffText) and not detail.is_essential:
             short += [*detail.settings, UnwrappedCommandText(detail.flags)]
         elif not (length.is_brief and isinstance(detail, Detail)):
             short.append(detail)

@@ -282,6 +282,8 @@ def _narrow_entry(entry: ListEntry) -> ListEntry:
             options = options.replace(" --set ", f" {continuation}\n--set ")
         if _fits(options, width) and options.count("\n") < MAX_OPTION_LINES:
             details.append(UnwrappedCommandText(options))
+        elif isinstance(detail, DiffText):
+            details.append("With -v, netsim prints the diff.")
         else:
             details.append("With -v, netsim prints the --set options that test this change.")
     return entry._replace(details=list(dict.fromkeys(details)))

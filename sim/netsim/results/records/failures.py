@@ -80,6 +80,7 @@ class FailedRequests(NamedTuple):
             second one if it took both. Empty if the cause leads to none, or the run has only one.
         abandoned_at: The service that was busy with requests whose clients had left, or "".
         silent_callees: The services from which some of them got nothing on an open connection.
+        unanswered_callees: Those from which some got nothing, even while they tried to connect.
     """
 
     workload: str
@@ -96,6 +97,7 @@ class FailedRequests(NamedTuple):
     abandoned_at: str = ""
     ejects_task: bool = False
     silent_callees: tuple[str, ...] = ()
+    unanswered_callees: tuple[str, ...] = ()
     timer_ps: int = 0
     from_warmup: int = 0
 

@@ -305,9 +305,12 @@ class Recommendation(ResultModel):
     set: dict[str, str]
     """The change as values for --set, by path."""
     diff: str = ""
-    """The lines that it changes in the stack and scenario files, as a diff without context."""
+    """The lines that it changes in the stack, proxy and scenario files, as a diff without context,
+    which `patch -p1` applies."""
     edits_stack: bool = False
-    """Whether `diff` changes a stack file, and not only the scenario."""
+    """Whether `diff` changes a stack file or a proxy's, and not only the scenario."""
+    proxy_settings: tuple[Message, ...] = ()
+    """The change in the own lines of Traefik, nginx, HAProxy or Caddy, if it is one of theirs."""
     manual_steps: tuple[Message, ...] = ()
     """The parts of the change that `diff` lacks, such as a setting of the application."""
     before: Performance

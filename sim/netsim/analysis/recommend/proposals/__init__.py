@@ -34,6 +34,7 @@ from netsim.analysis.recommend.proposals import (
     updates,
 )
 from netsim.analysis.recommend.proposals.settings import propose_from_table
+from netsim.analysis.recommend.proxy_cures import adapt_to_proxies
 from netsim.core.cause import get_cause_kind
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
@@ -149,7 +150,8 @@ def propose_by_name(name: str, cause: Diagnosis) -> Iterator[ScenarioChange]:
             changes = PROPOSALS_BY_DIAGNOSIS[name](cause)
         else:
             changes = propose_from_table(f"change.{name}", cause)
-        yield from (each.expand_short_forms(cause.scenario) for each in changes)
+        for change in changes:
+            yield adapt_to_proxies(cause.scenario, change.expand_short_forms(cause.scenario))
 
 
 def propose_changes(cause: Diagnosis) -> Iterator[ScenarioChange]:

@@ -88,8 +88,7 @@ def propose_faster_polling(scenario: Scenario, where: str) -> Iterator[ScenarioC
         if name == caller and call.discovery and call.discovery > PS_PER_S
     }
     if targets:
-        uses_dns = bool(identify_endpoint(scenario, caller).facts.get("polls_dns"))
-        step = message("change.poll_faster", caller=caller, uses_dns=uses_dns)
+        step = message("change.poll_faster", caller=caller)
         yield from _propose_discovery(scenario, targets, 1, step)
 
 

@@ -15,6 +15,7 @@ from netsim.analysis.recommend.catalog import ChangeKind, load_change_catalog
 from netsim.analysis.recommend.change import ScenarioChange, propose_settings
 from netsim.analysis.recommend.load_generator import list_variants
 from netsim.core.messages import Message
+from netsim.importers.proxies.cures import lacks_feature
 from netsim.scenario.key_paths import parse_key_path
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.safety import is_assumed_service
@@ -29,6 +30,9 @@ def propose_from_table(code: str, cause: Diagnosis) -> Iterator[ScenarioChange]:
     shown = dict[str, Any]()
     for path, spec in _list_owners(cause, str(kind.scope)).items():
         applies = all(_read(spec, key) for key in kind.requires)
+        is_call = isinstance(spec, CallSpec)
+        if is_call and lacks_feature(cause.scenario, str(path[1]), code.removeprefix("change.")):
+            continue
         if applies and not any(_read(spec, key) for key in kind.unless):
             own = dict(_iter_new_values(kind, spec))
             values |= {(*path, *parse_key_path(key)): value for key, value in own.items()}

@@ -28,6 +28,8 @@ MIN_START_PERIOD_S = 60
 # The time until a proxy uses a new task list, in addition to its polling interval. Traefik delays
 # a changed list by up to 2 s (providersThrottleDuration).
 PROXY_TASK_LIST_UPDATE_DELAY_S = 5
+#: A task that had to serve for longer would hold up each update. Its callers should poll sooner.
+MAX_SERVING_AFTER_SIGTERM_S = 65
 #: With this many batches, 95% of the tasks keep serving. More would only make an update slow.
 MAX_UPDATE_BATCHES = 20
 
@@ -143,7 +145,8 @@ def propose_serving_after_sigterm(scenario: Scenario, where: str) -> Iterator[Sc
         period_s = get_proposed("drain_time_s")
         if polled := find_services_discovered_by_polling(scenario).get(where):
             period_s = math.ceil(polled[1] / PS_PER_S + PROXY_TASK_LIST_UPDATE_DELAY_S)
-        yield _change_shutdown(scenario, where, period_s)
+        if period_s <= MAX_SERVING_AFTER_SIGTERM_S:
+            yield _change_shutdown(scenario, where, period_s)
 
 
 def propose_graceful_shutdown(scenario: Scenario, where: str) -> Iterator[ScenarioChange]:

@@ -108,8 +108,13 @@ class Failure:
     def is_on_silent_connection(self) -> bool:
         """Whether the call used an open connection to a task from which nothing came back."""
         is_open = self.row.connection_phase == ConnectionPhase.ESTABLISHED
+        return is_open and self.is_unanswered
+
+    @property
+    def is_unanswered(self) -> bool:
+        """Whether the call went to a task from which nothing came back."""
         is_silent = self.frozen_node or self.row.reason in _SILENT_REASONS
-        return bool(is_open and is_silent and self.call.server)
+        return bool(is_silent and self.call.server)
 
     def blame(
         self,

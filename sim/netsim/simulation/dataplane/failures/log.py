@@ -62,7 +62,8 @@ class FailureLog:
         events = list_incident_events(builder.topology.scenario)
         self._first_event_ps = min((event.at for event in events), default=NEVER)
         self._numbers: dict[NamedFailure, int] = {}
-        self._silent_callees: dict[int, set[str]] = {}  # By the number of a failure.
+        # By the number of a failure: the silent services, and whether a connection was open.
+        self._silent_callees: dict[int, set[tuple[str, bool]]] = {}
         # Valid until the history changes.
         self._number_by_hash: dict[int, int] = {}
         self._change_count = 0
@@ -151,8 +152,9 @@ class FailureLog:
             if key not in known:
                 failure = self._resolve(run, rows[first], int(times_ps[first]))
                 known[key] = self._numbers.setdefault(name_failure(failure), len(self._numbers))
-                if failure.is_on_silent_connection:
-                    self._silent_callees.setdefault(known[key], set()).add(failure.call.callee)
+                if failure.is_unanswered:
+                    callee = failure.call.callee, failure.is_on_silent_connection
+                    self._silent_callees.setdefault(known[key], set()).add(callee)
         return np.array([known[key] for key in hashes.tolist()], np.int64)[inverse]
 
     def _resolve(self, run: RunState, row: Int64Array, time_ps: int) -> Failure:
@@ -190,7 +192,8 @@ class FailureLog:
             rows = [tallies[key].sample for key in direct or keys]
             cause = refine(root)
             is_at_node = cause.link is not None or cause.where in self._names.topology.model.nodes
-            silent = (self._silent_callees.get(self._numbers[x], ()) for x, _ in keys)
+            numbers = {self._numbers[named] for named, _ in keys}
+            silent = sorted({x for each in numbers for x in self._silent_callees.get(each, ())})
             records.append(
                 FailedRequests(
                     workload=root.workload,
@@ -208,7 +211,8 @@ class FailureLog:
                     is_backlog=root.is_backlog,
                     events=indexes,
                     abandoned_at=root.abandoned_at,
-                    silent_callees=tuple(sorted(set[str]().union(*silent))),
+                    silent_callees=tuple(name for name, is_open in silent if is_open),
+                    unanswered_callees=tuple(dict.fromkeys(name for name, _ in silent)),
                 )
             )
         return records
