@@ -126,6 +126,8 @@ class Answer:
             with contain_errors("step", "figures"):
                 summary = self._add_advice(self.matrix.add_to(summary))
                 summary = explain_first_row(summary)
+        else:
+            summary = self._add_advice(summary)
         with contain_errors("step", "other_values"):
             return self._add_defaults(summary)
         return summary
@@ -166,7 +168,9 @@ class Answer:
             return summary
         rows = self.matrix.list_rows() if self.matrix else ()
         positions = {series: index for index, (_, series) in enumerate(rows)}
-        return add_advice(summary, self.advice.values(), positions)
+        # A partial result has no rows, and so no advice on them.
+        shown = (x for x in self.advice.values() if x.series is None or x.series in positions)
+        return add_advice(summary, shown, positions)
 
 
 def add_causes(summary: Summary, others: Iterable[Cause]) -> Summary:
