@@ -176,7 +176,19 @@ def test_command_recognizes_its_own_files(command, hosts):
     invoke(f"{line} --efort")
 
     assert written
+    if command in ("plan", "fix"):
+        assert sorted(os.listdir("own")) == sorted(written)
+        invoke(f"{command} bad.yaml {rest} -o own")
     assert {f"{name}.previous" for name in written} <= set(os.listdir("own"))
+
+
+def test_plan_without_a_question_moves_nothing():
+    invoke("plan s.yaml --min-nodes m --jobs 1 -o own")
+    written = sorted(os.listdir("own"))
+
+    result = invoke("plan s.yaml --load 1x -o own")
+
+    assert (result.exit_code, sorted(os.listdir("own"))) == (2, written)
 
 
 @skip_on_windows("links need privileges")

@@ -64,6 +64,7 @@ def fix(
     execution: Execution | None = None,
     progress: ProgressCallbacks | None = None,
     on_step: Callable[[str], None] | None = None,
+    max_time_s: float | None = None,
 ) -> Fix:
     """Find a patch with which a stack or scenario meets its goals. No file is changed.
 
@@ -84,10 +85,11 @@ def fix(
         execution: The number of processes, or a Dask address. This does not affect the results.
         progress: Only `on_compile` is called.
         on_step: Receives a line of text whenever the search moves on.
+        max_time_s: The time after which the search ends with the changes so far.
 
     Returns:
-        The patch, the manual steps, and each goal before and after the patch. After Ctrl-C it is
-        inconclusive and holds the changes that were found so far.
+        The patch, the manual steps, and each goal before and after the patch. After Ctrl-C or
+        `max_time_s`, it is inconclusive and holds the changes that were found so far.
 
     Raises:
         ScenarioError: The scenario is invalid.
@@ -112,6 +114,7 @@ def fix(
         execution=execution or Execution(),
         progress=progress or ProgressCallbacks(),
         on_step=lambda step: on_step(render(step)) if on_step else None,
+        max_time_s=max_time_s,
     )
     result = Fix.wrap(data)
     result._file_patch = patch

@@ -54,7 +54,8 @@ class Plan(PlanData, JsonDocument):
     def save(self, directory: str | os.PathLike[str]) -> list[str]:
         """Write `plan.json`, any `plan.patch` and `report.html`, and return their paths."""
         # An empty patch replaces that of an earlier plan.
-        patch = {PATCH_FILE: self.purchase.patch} if self.purchase else {}
+        has_patch = self.purchase or self.question.min_nodes or self.question.cheapest
+        patch = {PATCH_FILE: (self.purchase or self).patch} if has_patch else {}
         files = {"plan.json": self.to_json(), **patch, REPORT_FILE: render_plan(self)}
         return write_text_files(directory, files)
 
@@ -120,7 +121,7 @@ def plan(
         progress: Only `on_compile` is called. See `SearchOptions.on_point` for the search.
 
     Returns:
-        The plan. After Ctrl-C it is inconclusive and holds the bounds that were found so far.
+        The plan. After Ctrl-C or its time limit, it is inconclusive and holds what is known.
 
     Raises:
         ScenarioError: The scenario is invalid.

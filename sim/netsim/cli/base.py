@@ -9,7 +9,7 @@ import typer
 from typer.core import TyperCommand, TyperGroup
 
 from netsim.cli.ci import CiOutputs
-from netsim.cli.command_files import list_command_files
+from netsim.cli.command_files import COMMANDS_WITHOUT_GATE_FILES, list_command_files
 from netsim.cli.errors import ExitCode, UsageError, print_stderr, print_warning, report_error
 from netsim.core.crash import earlier_crashes
 from netsim.core.data_files import find_manual
@@ -81,6 +81,11 @@ class NetsimCommand(TyperCommand):
         files = list_command_files(str(self.name), values)
         files.set_earlier_results_aside()
         CiOutputs(str(self.name), values).report_ending(UsageError(text), ExitCode.USAGE)
+        self._keep_earlier_results(files, ExitCode.USAGE)
+
+    def _keep_earlier_results(self, files: CommandOutputs, exit_code: int) -> None:
+        if exit_code == ExitCode.USAGE and self.name in COMMANDS_WITHOUT_GATE_FILES:
+            files.restore_earlier_results()
         _print_moved_files(files)
 
     def invoke(self, ctx: Any) -> Any:
@@ -91,7 +96,7 @@ class NetsimCommand(TyperCommand):
         if exit_code in _EXIT_CODES_WITH_RESULT and files.is_rewritten:
             files.remove_earlier_results()
         else:
-            _print_moved_files(files)
+            self._keep_earlier_results(files, exit_code)
         for path, backup in files.backups.items():
             print_warning(f"netsim did not write {path}, so that file is now {backup}")
         raise typer.Exit(exit_code)

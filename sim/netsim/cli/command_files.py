@@ -23,6 +23,8 @@ FILES_BY_COMMAND = {
     "verify": _REPORT | {"verification.json": "document"},
     "record": _RECORDING,
 }
+#: People read their files, and no gate does. So a usage error leaves the earlier ones in place.
+COMMANDS_WITHOUT_GATE_FILES = ("plan", "fix")
 _FILE_BY_EXPORT = {"otlp": "traces.jsonl", "openmetrics": "metrics.txt"}
 _KIND_BY_PARAMETER = {"summary_file": "summary", "sarif_file": "sarif", "patch_file": "patch"}
 #: They refuse any existing file, except that `import` reads and updates its own.

@@ -43,6 +43,14 @@ def fix_scenario(
     zones: options.ZonesOption = None,
     labels: options.LabelOption = None,
     cpu_times: options.CpuOption = None,
+    max_time: Annotated[
+        str | None,
+        declare_option(
+            "--max-time DURATION",
+            "End after this time, such as 2m, with the unverified patch so far. "
+            "--write then changes nothing.",
+        ),
+    ] = None,
     seed: options.SeedOption = None,
     jobs: options.JobsOption = 0,
     no_cache: options.NoCacheOption = False,
@@ -98,8 +106,10 @@ def fix_scenario(
             execution=options.choose_execution(jobs, dask, no_cache=no_cache, quiet=quiet),
             progress=ProgressCallbacks(on_compile=None if quiet else CompileProgress()),
             on_step=show_step,
+            max_time_s=None if max_time is None else options.parse_seconds("--max-time", max_time),
         )
     is_interrupted = result.manifest.interrupted
+    write &= not result.manifest.timed_out
     next_step = "" if is_interrupted else _save_changes(result, patch_file, write=write)
     report_path = save_report(result, out)
     print_result(

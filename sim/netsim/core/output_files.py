@@ -112,6 +112,14 @@ class CommandOutputs:
                     os.rename(real_path, new_path)
                     self.moved[path] = new_path
 
+    def restore_earlier_results(self) -> None:
+        """Undo that for a command that never began."""
+        for path, moved_path in list(self.moved.items()):
+            if not os.path.exists(path):
+                with suppress(OSError):
+                    os.rename(moved_path, os.path.realpath(path))
+                    del self.moved[path]
+
     def remove_earlier_results(self) -> None:
         """Remove what this command or a failed one has set aside. The new result is complete."""
         for path, kind in self._outputs:

@@ -19,7 +19,7 @@ virtual_network: {traits: [no_utilization], proposals: [offloads, usual_mtu, lar
   stages: [veth, bridge, ip.forward, conntrack.hit, conntrack.new, nat.dnat, nat.snat, nat.redirect, ipvs.hit, ipvs.new,
   vxlan.encap, vxlan.decap, geneve.encap, geneve.decap, gso.segment, ip.fragment, ip.reassemble]}
 cpu: {traits: [queue, hardware, cpu_time], proposals: &cpu [add_cpu_limit, reuse_connections, server_keepalive,
-  rarer_checks, remove_constraints, to_workers, no_spread, forced_update, balancer_algorithm, entry_nodes, offloads,
+  rarer_checks, to_workers, no_spread, forced_update, balancer_algorithm, entry_nodes, offloads,
   usual_mtu, kernel_vpn, cores, scale_out, machine]}
 cpu_credits: {proposals: *cpu}
 cpu_limit: {traits: [queue, hardware, cpu_time], proposals: [balancer_algorithm, reuse_connections, server_keepalive,
@@ -28,7 +28,7 @@ threads: {traits: [queue, hardware, cpu_time], proposals: [balancer_algorithm, r
   replicas, processes, cancel]}
 memory: {traits: [hardware], proposals: [stop_first, memory_limit, nodes]}
 link: {traits: [overload, uneven, hardware, traffic], proposals: [balancer_algorithm, bond_hash, host_mode, entry_nodes,
-  remove_constraints, same_site, usual_mtu, larger_mtu, fair_queueing, spines, packet_rate, nic_rate, edge_nodes,
+  same_site, usual_mtu, larger_mtu, fair_queueing, spines, packet_rate, nic_rate, edge_nodes,
   fabric_rate]}
 buffer: {traits: [no_utilization, traffic], proposals: [balancer_algorithm, receive_buffer, switch_buffers]}
 burst_credit: {traits: [uneven, traffic], proposals: [balancer_algorithm, host_mode, entry_nodes, baseline]}

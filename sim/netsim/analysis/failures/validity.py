@@ -85,7 +85,9 @@ def _describe_overload(
     if may_last or prediction.overload or (is_fatal and level >= 1):
         time_s = LOSS_HORIZON_S
     refused = max(0.0, 1 - NEAR_SATURATION / level) * (rps or screener.load_rps) * time_s
-    return Doubt(subject, level, message("doubt.fill", subject=subject), refused)
+    reason = message("doubt.fill", subject=subject)
+    # A shared repeat can only clear its rows, and this one is expected to fill something.
+    return Doubt(subject, level, reason, refused, needs_own_run=level >= 1)
 
 
 def _iter_later_steps(series: CaseSeries, run: CaseRun) -> Iterator[Doubt]:

@@ -149,6 +149,7 @@ class FixManifest(AnalysisModel):
     runs: int
     wall_s: float
     interrupted: bool = False
+    timed_out: bool = False
 
 
 class FixData(AnalysisModel):

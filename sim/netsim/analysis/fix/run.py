@@ -16,6 +16,7 @@ from netsim.analysis.experiment.judging import judge_matrix
 from netsim.analysis.experiment.models import own_invalid_variants
 from netsim.analysis.experiment.runner import Execution, open_runner
 from netsim.analysis.experiment.stopping import EVENT
+from netsim.analysis.experiment.time_limit import limit_time
 from netsim.analysis.first_estimate import estimate_capacity
 from netsim.analysis.fix.fixer import Aim, Fixer
 from netsim.analysis.fix.goals import asks_only_for_load
@@ -33,9 +34,8 @@ from netsim.analysis.inputs.loading import InputFiles, list_input_files, load
 from netsim.analysis.progress import ProgressCallbacks
 from netsim.analysis.recommend.patch import Patcher
 from netsim.analysis.result_base import get_hostnames, require_known_name
-from netsim.core.errors import EngineError, Interrupted
+from netsim.core.errors import EngineError
 from netsim.core.file_patch import FilePatch
-from netsim.core.interrupt import stop_promptly
 from netsim.core.messages import Message, message
 from netsim.core.portability import make_relative_path
 from netsim.network.build import build_model
@@ -72,6 +72,7 @@ def fix(
     execution: Execution,
     progress: ProgressCallbacks,
     on_step: Callable[[Message], None],
+    max_time_s: float | None = None,
 ) -> tuple[FixData, FilePatch]:
     """Find and verify a patch, and return it with its evidence. `netsim.fix` has the details."""
     scenario = load(files, overrides)
@@ -86,14 +87,12 @@ def fix(
     notes = list[Message | None]()
     notes += list_newer_release_notes(map(scenario.release, scenario.nodes))
     matrix = Summary()
-    is_interrupted = True
     with (
         own_invalid_variants(scenario),
         open_runner(
             execution, first_seed, "fast", allowances=load_allowances().for_search()
         ) as runner,
-        suppress(Interrupted),
-        stop_promptly(runner.stop),
+        limit_time(runner, max_time_s) as ending,
     ):
         fixer = Fixer(patcher, goals, runner, on_step)
         fixer.find_patch()
@@ -111,7 +110,6 @@ def fix(
         notes.append(warn_of_unchecked_starts(results, base.scenario))
         notes += [matrix.failure_matrix_note, _warn_of_next_limit(fixer.original)]
         manual_steps += fixer.find_manual_steps()
-        is_interrupted = False
     changes = tuple(map(fixer.describe_change, fixer.changes))
     patched = patcher.apply(fixer.changes)
     patch = patcher.build_patch(fixer.changes)
@@ -120,7 +118,7 @@ def fix(
     counted = list_counted_workloads(scenario)
     data = FixData(
         scenario=ScenarioIdentity(name=scenario.name, sha256=scenario.sha256),
-        status="inconclusive" if is_interrupted else status,
+        status="inconclusive" if ending.is_early else status,
         load_rps=sum(rates.get(name, 0.0) for name in counted) or None,
         goals=tuple(results),
         thresholds=tuple(goals.list_thresholds()),
@@ -142,7 +140,8 @@ def fix(
             verification_seed=first_seed + fixer.seed_offset,
             runs=runner.runs,
             wall_s=time.perf_counter() - started_at_s,
-            interrupted=is_interrupted,
+            interrupted=ending.interrupted,
+            timed_out=ending.timed_out,
         ),
     )
     return data, patch

@@ -218,13 +218,16 @@ def iter_crashes(
 
 
 def iter_certain_losses(runner: Runner, goal: NPlus, peak: Experiment) -> Iterator[Evidence]:
-    """Yield the evidence on the losses that a swarm survives at no load. It needs no run."""
+    """Yield the evidence on the losses that a swarm survives at no load. It needs no run.
+
+    Managers can always be bought, so a service that nothing can replace is the first obstacle.
+    """
     model = runner.models.get(peak.loaded)
+    if not explain_unsupported(model.scenario):
+        screened = _screen_cases(Screener(model, compute_demand(model)), goal, peak, ())
+        yield from (certain for _, certain in screened if certain)
     if rejection := _reject_any_loss(goal, peak, model):
         yield rejection
-        return
-    screened = _screen_cases(Screener(model, compute_demand(model)), goal, peak, ())
-    yield from (certain for _, certain in screened if certain)
 
 
 def _reject_any_loss(goal: NPlus, peak: Experiment, model: Model) -> Evidence | None:

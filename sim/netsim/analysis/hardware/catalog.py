@@ -11,6 +11,7 @@ from netsim.analysis.recommend.change import ScenarioChange
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
 from netsim.core.prices import Price
+from netsim.core.units import format_memory
 from netsim.scenario.file_scope import COMMAND_LINE
 from netsim.scenario.instance_types import (
     find_orderable_type,
@@ -18,7 +19,7 @@ from netsim.scenario.instance_types import (
     get_provider_mtu_bytes,
     load_machine_catalog,
 )
-from netsim.scenario.problems import Problem, ScenarioError, suggest_valid_names
+from netsim.scenario.problems import Problem, ScenarioError, format_key_path, suggest_valid_names
 from netsim.scenario.schema.nodes import NodeGroup
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.text_files import read_text
@@ -71,6 +72,28 @@ class MachineType(NamedTuple):
             values[name] = own.model_copy(update=moved)
         new = old.model_copy(update=values | {"nic": values["nic"].model_copy(update=nic_values)})
         return scenario.model_copy(update={"nodes": {**scenario.nodes, group: new}})
+
+    def describe_change(self, scenario: Scenario, group: str) -> ScenarioChange:
+        """Return `apply_to` as a change of the files. A user's own type is spelled out."""
+        spec = self.spec
+        own = (key for key in MACHINE_KEYS if scenario.get_input_at(("nodes", group, key)))
+        texts = dict.fromkeys(own, "null")
+        if spec.machine:
+            texts["machine"] = spec.machine
+        listed = NodeGroup.model_validate({"machine": spec.machine})
+        if spec.cores != listed.cores:
+            texts["cores"] = str(spec.cores)
+        if spec.memory and spec.memory != listed.memory:
+            texts["memory"] = format_memory(spec.memory)
+        if spec.price and spec.price != listed.price:
+            texts["price"] = f"{spec.price.per_h!r} {spec.price.currency or ''}/h"
+        new = self.apply_to(scenario, group).nodes[group]
+        old = scenario.nodes[group].machine
+        return ScenarioChange(
+            {("nodes", group, key): getattr(new, key) for key in (*MACHINE_KEYS, "nic")},
+            {format_key_path(("nodes", group, key)): text for key, text in texts.items()},
+            (message("change.machine", group=group, old=old, new=self.name, cores=spec.cores),),
+        )
 
 
 def load_machine_types(

@@ -106,6 +106,7 @@ class HardwareSearch:
         reload: Returns a swarm as the user would load it with some changes, for its plain runs.
         on_check: Receives each candidate that has been tested.
         on_step: Receives what is being simulated.
+        on_verify: Receives each candidate before its verification.
         settings: Those that the search has found so far.
         min_replicas: The replicas that it has found to be needed.
         bottlenecks: The groups that runs have found full, with their nodes and utilization.
@@ -124,6 +125,7 @@ class HardwareSearch:
     reload: Callable[[Changes], Experiment] | None = None
     on_check: Callable[[Candidate, Attainment], None] = lambda candidate, found: None
     on_step: Callable[[Message], None] = lambda step: None
+    on_verify: Callable[[Candidate], None] = lambda candidate: None
     settings: Changes = ()
     min_replicas: dict[str, int] = field(default_factory=dict)
     bottlenecks: list[tuple[str, Equipment, float]] = field(default_factory=list)
@@ -328,8 +330,7 @@ class HardwareSearch:
             return False
 
         def veto(earlier: Changes, change: ScenarioChange) -> Message | None:
-            found = search.recall(wanted, earlier)
-            reason = veto_setting(swarm.system, change, found) or self.veto(change)
+            reason = veto_setting(swarm.system, change) or self.veto(change)
             return reason or (None if only(change) else message("veto.purchase"))
 
         wanted = objective or Objective(self._gather, Shortfall, PROBE)
@@ -400,6 +401,7 @@ class HardwareSearch:
         needless = () if keeps_all else self._find_needless(candidate, is_cheap=is_cheap)
         for repairs_left in range(MAX_ROUNDS, -1, -1):
             candidate = self._build(size, needless)
+            self.on_verify(candidate)
             found = self._check(candidate, Confidence.VERIFY)
             if found.is_met or not repairs_left:
                 break

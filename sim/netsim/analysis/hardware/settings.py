@@ -15,7 +15,7 @@ from netsim.analysis.recommend.change import ScenarioChange
 from netsim.analysis.recommend.load_generator import edits_load_generator
 from netsim.analysis.recommend.proposals.nodes import propose_larger_subnet
 from netsim.analysis.recommend.search import Changes
-from netsim.analysis.recommend.violations import Violations, list_causes_to_fix
+from netsim.analysis.recommend.violations import Violations
 from netsim.core.cause import get_cause_kind, has_trait
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
@@ -40,21 +40,13 @@ def changes_size(change: ScenarioChange) -> bool:
     return any(step.code in SIZE_CHANGES for step in change.instructions)
 
 
-def veto_setting(system: Scenario, change: ScenarioChange, found: object) -> Message | None:
-    """A plan changes neither the clients nor, for mere capacity, where services may run."""
+def veto_setting(system: Scenario, change: ScenarioChange) -> Message | None:
+    """The ladder alone sizes the nodes, and a plan changes only the swarm that exists."""
     if changes_size(change):
         return message("veto.not_sizing")
     if change.cli_additions:
         return message("veto.new_service")
-    if edits_load_generator(system, change.cli_overrides):
-        return message("veto.clients")
-    moves = any(path[2:] == ("placement", "constraints") for path in change.values_by_key_path)
-    unmet = found.unmet if isinstance(found, Violations) else ()
-    events = (each for each in unmet if each.experiment.case)
-    is_stranded = any(
-        x == "no_suitable_node" for each in events for x, _ in list_causes_to_fix(each)
-    )
-    return message("veto.constraints") if moves and not is_stranded else None
+    return message("veto.clients") if edits_load_generator(system, change.cli_overrides) else None
 
 
 def evens_load(change: ScenarioChange) -> bool:

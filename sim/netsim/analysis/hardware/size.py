@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from netsim.analysis.experiment.experiment import Experiment
-from netsim.analysis.hardware.catalog import MachineType
+from netsim.analysis.hardware.catalog import MACHINE_KEYS, MachineType
 from netsim.analysis.recommend.change import ScenarioChange, change_node_count
 from netsim.analysis.recommend.node_counts import resize_group
 from netsim.core.messages import Message
+from netsim.scenario.overrides import to_yaml_text
+from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.schema.nodes import NodeGroup
 from netsim.scenario.schema.root import Scenario
 
@@ -81,3 +83,38 @@ class Size:
                 return resized
             swarm = swarm.with_system(resized)
         return swarm
+
+
+def describe_equipment(
+    today: Scenario, group: str, wanted: Equipment
+) -> tuple[ScenarioChange, ...]:
+    """Return the changes that give a group some nodes. They carry all values that must result."""
+    machine = wanted.machine
+    planned, _ = resize_group(
+        machine.apply_to(today, group) if machine else today, group, wanted.nodes
+    )
+    assert isinstance(planned, Scenario)
+    old, new = today.nodes[group], planned.nodes[group]
+    changes = []
+    if machine and any(getattr(old, key) != getattr(new, key) for key in MACHINE_KEYS):
+        changes.append(machine.describe_change(today, group))
+    if new.count != old.count:
+        count = change_node_count(today, group, new.count)
+        # A smaller group renumbers its nodes, and with them the constraints that name one.
+        renamed = {
+            ("services", name, "placement", "constraints"): spec.placement.constraints
+            for name, spec in planned.services.items()
+            if spec.placement != today.services[name].placement
+        }
+        nodes = range(new.count)
+        moved = (x for x in new.labels if any(old.label(x, n) != new.label(x, n) for n in nodes))
+        labels = {("nodes", group, "labels", key): new.labels[key] for key in moved}
+        values: dict[PathTuple, Any] = {**renamed, **labels}
+        overrides = {format_key_path(path): to_yaml_text(value) for path, value in values.items()}
+        changes.append(
+            count._replace(
+                values_by_key_path={**count.values_by_key_path, **values},
+                cli_overrides={**count.cli_overrides, **overrides},
+            )
+        )
+    return tuple(changes)

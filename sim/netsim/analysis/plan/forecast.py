@@ -51,6 +51,7 @@ from netsim.analysis.experiment.stopping import CHANGE, LOAD, Stopping, Stopping
 from netsim.analysis.failures.cases import explain_unsupported
 from netsim.analysis.goals.spares import iter_thresholds, verify
 from netsim.analysis.hardware.offers import offer_growth
+from netsim.analysis.plan.order import list_order_lines
 from netsim.analysis.plan.planner import CapacityPlanner
 from netsim.analysis.plan.result import Forecast, ForecastStep, Growth, Runway, add_months
 from netsim.analysis.recommend.change import join_changes
@@ -145,7 +146,8 @@ class Forecaster:
                     message("analysis.in_month", month=step.month, note=note)
                     for note in list_rebalancing_notes(running, base.system)
                 )
-                yield step.model_copy(update={"notes": step.notes + notes})
+                order = list_order_lines(running, base.system)
+                yield step.model_copy(update={"notes": step.notes + notes, "order": order})
                 running = base.system
                 first_month = step.last_month + 1
                 pending = ()

@@ -22,11 +22,12 @@ from netsim.analysis.goals.goal import Attainment
 from netsim.analysis.hardware.catalog import MachineType
 from netsim.analysis.hardware.offers import Offers, offer_catalog, offer_counts
 from netsim.analysis.hardware.search import Candidate, HardwareSearch
-from netsim.analysis.hardware.size import Equipment
+from netsim.analysis.hardware.size import Equipment, describe_equipment
 from netsim.analysis.plan.planner import CapacityPlanner, build_point
 from netsim.analysis.plan.result import PlanCandidate, PlanPoint, PlanSummary
 from netsim.analysis.recommend.change import ScenarioChange, join_changes
 from netsim.analysis.recommend.node_counts import resize_group
+from netsim.analysis.recommend.search import Changes
 from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
 from netsim.core.prices import HOURS_PER_MONTH
@@ -47,6 +48,7 @@ class GroupSizer:
         group: The group.
         summary: Its size.
         change: The changes to the services that the answer needs.
+        hardware: The changes that give the group the answer's size, and its type.
         candidates: With a catalog: the answer, and a row for each type.
     """
 
@@ -55,6 +57,7 @@ class GroupSizer:
     group: str
     summary: PlanSummary = field(init=False)
     change: ScenarioChange | None = None
+    hardware: Changes = ()
     candidates: list[PlanCandidate] = field(default_factory=list)
 
     def __post_init__(self) -> None:
@@ -138,6 +141,8 @@ class GroupSizer:
         if search.run():
             assert search.best is not None
             planner.status = "found"
+            equipment = search.best.size.groups[self.group]
+            self.hardware = describe_equipment(self.base.system, self.group, equipment)
             if changes := (*search.best.settings, *search.best.replicas):
                 self.change = join_changes(changes)
                 planner.notes += self.change.list_notes()

@@ -34,6 +34,7 @@ def _describe(name: str, group: NodeGroup, quantity: int) -> OrderLine:
         quantity=quantity,
         machine=group.machine if listed and listed.value == group.cores else None,
         cores=group.cores,
+        memory_bytes=group.memory,
         unit_monthly_cost=group.price.per_h * HOURS_PER_MONTH if group.price else None,
         price_date=source.rpartition(" as of ")[2] if source and " as of " in source else None,
     )

@@ -115,7 +115,6 @@ class CapacityPlanner:
     status: PlanStatus = "inconclusive"
     limiting_point: PlanPoint | None = None
     evaluated_points: list[PlanPoint] = field(default_factory=list)
-    non_monotonic_pairs: list[tuple[float, float]] = field(default_factory=list)
     notes: list[Message] = field(default_factory=list)
 
     @property

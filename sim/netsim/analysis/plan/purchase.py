@@ -80,6 +80,8 @@ class Purchaser:
     patcher: Patcher | None
     purchase: Purchase | None = None
     _steps: Sequence[Step] = ()
+    _for_goals: HardwareSearch | None = None
+    _verifying: tuple[HardwareSearch, Candidate] | None = None
 
     def run(self) -> None:
         """Find the steps, and then what each of them reaches."""
@@ -98,7 +100,7 @@ class Purchaser:
             self.planner.status = "fail"
             self._update(limit=broken.reason)
             return
-        with_goals = self._prepare_search(self.load, has_goals=True)
+        with_goals = self._for_goals = self._prepare_search(self.load, has_goals=True)
         self._publish(with_goals, with_goals.calculate(), "calculated")
         has_goals = bool(self.goals.list_thresholds()) or has_matrix_thresholds(self.today.system)
         search = self._prepare_search(self.load, has_goals=False) if has_goals else with_goals
@@ -119,27 +121,43 @@ class Purchaser:
         def reload(changes: Changes) -> Experiment:
             return replace(self.reload(_collect_values(changes), load), thresholds=kept)
 
-        return self.planner.prepare_search(
+        def announce(candidate: Candidate) -> None:
+            self._verifying = search, candidate
+            steps = describe_steps(self.today.system, divide_into_steps(search, candidate), None)
+            self._announce(steps=tuple(steps), stage="search")
+
+        search = self.planner.prepare_search(
             replace(self.today, thresholds=kept).at_load(load),
             offer_growth(self.today.system),
             self.planner.goal if has_goals else NPlus(),
             reload=reload,
+            on_verify=announce,
             **known,
         )
+        return search
 
     def _run_search(self, search: HardwareSearch, stage: PurchaseStage) -> bool:
         """Run a search, and publish its plan if that is verified."""
         try:
             is_verified = search.run()
         except Interrupted:
-            assert self.purchase is not None
-            is_first = self.purchase.stage == "calculated"
-            if search.best and search.found and search.found.is_met and is_first:
-                self._publish(search, search.best, "search")
+            self._keep_unverified(search)
             raise
         if is_verified:
             self._accept(search, stage)
         return is_verified
+
+    def _keep_unverified(self, search: HardwareSearch) -> None:
+        """Publish the best candidate for the user's goal. One for all nodes up does not meet it."""
+        if search is not self._for_goals:
+            return
+        self._update(verified_rps=None, command=None, alternative=None)
+        if self._verifying and self._verifying[0] is search:
+            self._publish(*self._verifying, "search")
+        elif search.best and search.found and search.found.is_met:
+            self._publish(search, search.best, "search")
+        else:
+            self._publish(search, search.calculate(), "calculated")
 
     def _accept(self, search: HardwareSearch, stage: PurchaseStage) -> None:
         assert search.best is not None
@@ -164,8 +182,12 @@ class Purchaser:
     def _publish(self, search: HardwareSearch, candidate: Candidate, stage: PurchaseStage) -> None:
         self._set_steps(divide_into_steps(search, candidate))
         self._update(stage=stage)
-        if self.planner.options.on_stage and self.purchase:
-            self.planner.options.on_stage(self.purchase, _find_currency(self.today.system))
+        self._announce()
+
+    def _announce(self, **fields: Any) -> None:
+        on_stage = self.planner.options.on_stage
+        if on_stage and self.purchase:
+            on_stage(self.purchase.model_copy(update=fields), _find_currency(self.today.system))
 
     def _set_steps(self, steps: Sequence[Step]) -> None:
         self._steps = steps
@@ -177,7 +199,7 @@ class Purchaser:
     def _meet_goals(self, all_nodes: HardwareSearch) -> None:
         """Search with the goals. If that fails, the plan for all nodes up stays."""
         assert all_nodes.best is not None
-        search = self._prepare_search(
+        search = self._for_goals = self._prepare_search(
             self.load,
             has_goals=True,
             settings=tuple(x for x in all_nodes.settings if x in all_nodes.best.settings),

@@ -185,6 +185,30 @@ class Runway(AnalysisModel):
     node: str | None = None
 
 
+class OrderLine(AnalysisModel):
+    """Some machines to buy for one group.
+
+    Attributes:
+        group: The group.
+        quantity: The number of machines.
+        machine: Their type, if the group has one.
+        cores: The CPUs of each.
+        memory_bytes: The memory of each, if it is known.
+        unit_monthly_cost: The price of each. None if it is unknown.
+        replaces: The machines that they replace, if they are larger than today's.
+        price_date: The date of the catalog's price, if it is that.
+    """
+
+    group: str
+    quantity: int
+    machine: str | None
+    cores: int
+    unit_monthly_cost: RoundedFloat | None
+    replaces: OrderLine | None = None
+    price_date: str | None = None
+    memory_bytes: RoundedFloat | None = None
+
+
 class ForecastStep(AnalysisModel):
     """The swarm after some changes, and how long it lasts. Month 0 is today.
 
@@ -204,6 +228,7 @@ class ForecastStep(AnalysisModel):
         node_down: The max load after the worst crash that is no outage, but at most `capacity`.
             None with `n_plus`, and after changes if each run takes a second or more.
         single_points: The nodes whose crash is an outage at any load, unless that is accepted.
+        order: The machines that its changes buy.
     """
 
     month: int
@@ -220,6 +245,7 @@ class ForecastStep(AnalysisModel):
     limit: Message | None = None
     node_down: Runway | None = None
     single_points: tuple[str, ...] = ()
+    order: tuple[OrderLine, ...] = ()
 
     @property
     def end_month(self) -> int:
@@ -260,28 +286,6 @@ class Forecast(AnalysisModel):
     def stages(self) -> tuple[ForecastStep, ...]:
         """The current swarm, followed by the steps."""
         return self.today, *self.steps
-
-
-class OrderLine(AnalysisModel):
-    """Some machines to buy for one group.
-
-    Attributes:
-        group: The group.
-        quantity: The number of machines.
-        machine: Their type, if the group has one.
-        cores: The CPUs of each.
-        unit_monthly_cost: The price of each. None if it is unknown.
-        replaces: The machines that they replace, if they are larger than today's.
-        price_date: The date of the catalog's price, if it is that.
-    """
-
-    group: str
-    quantity: int
-    machine: str | None
-    cores: int
-    unit_monthly_cost: RoundedFloat | None
-    replaces: OrderLine | None = None
-    price_date: str | None = None
 
 
 class PurchaseAlternative(AnalysisModel):
@@ -398,6 +402,7 @@ class PlanManifest(AnalysisModel):
     """The settings and the cost of a `netsim plan` search.
 
     `runs` and `events` are totals over all loads or node counts that were evaluated.
+    `interrupted` is for Ctrl-C, and `timed_out` for `--max-time`.
     """
 
     seed: int
@@ -407,6 +412,7 @@ class PlanManifest(AnalysisModel):
     wall_s: float
     tolerance: float
     interrupted: bool = False
+    timed_out: bool = False
 
 
 class PlanData(AnalysisModel):
@@ -423,7 +429,9 @@ class PlanData(AnalysisModel):
         monthly_cost: Their cost per month, without other node groups.
         changes: The settings, replicas, workers and limits that the answer needs and includes.
         set: The same changes as values for `--set`, by path.
-        diff: The lines of the stack file or scenario that they alter.
+        diff: The lines of the stack file or scenario that they and the new size alter.
+        patch: The same as a diff for `git apply`. It is empty if files cannot express all of it.
+        patch_folder: The folder to which its paths are relative.
         candidates: The answer, why each type fails at a lower cost, and some more expensive
             alternatives, ordered by cost.
         limited_by: The failing point next to the answer, which shows what sets the limit.
@@ -452,6 +460,8 @@ class PlanData(AnalysisModel):
     changes: tuple[Message, ...] = ()
     set: dict[str, str] = {}
     diff: str = ""
+    patch: str = ""
+    patch_folder: str = "."
     candidates: tuple[PlanCandidate, ...] = ()
     limited_by: PlanPoint | None = None
     forecast: Forecast | None = None

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import math
 import os
 import re
 import time
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date
 
@@ -17,7 +15,8 @@ from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.judging import check_input
 from netsim.analysis.experiment.models import own_invalid_variants
 from netsim.analysis.experiment.rates import has_only_users_without_think_time
-from netsim.analysis.experiment.runner import Execution, Runner, open_runner
+from netsim.analysis.experiment.runner import Execution, open_runner
+from netsim.analysis.experiment.time_limit import limit_time
 from netsim.analysis.goals.spares import NPlus, list_redundancy_caveats, must_survive_spine
 from netsim.analysis.hardware.catalog import MachineType, load_machine_types
 from netsim.analysis.inputs.loading import InputFiles, load
@@ -34,6 +33,7 @@ from netsim.analysis.plan.result import (
     PlanCandidate,
     PlanData,
     PlanManifest,
+    PlanPoint,
     PlanPrice,
     PlanQuestion,
     PlanSummary,
@@ -42,12 +42,12 @@ from netsim.analysis.plan.thresholds import expand_thresholds
 from netsim.analysis.progress import ProgressCallbacks
 from netsim.analysis.recommend.change import ScenarioChange
 from netsim.analysis.recommend.node_counts import add_nodes, lacks_nodes, resize_group
-from netsim.analysis.recommend.patch import Patcher, describe_edits
+from netsim.analysis.recommend.patch import Patcher, build_whole_patch
 from netsim.analysis.recommend.rebalancing import list_rebalancing_notes
 from netsim.analysis.result_base import get_hostnames, require_known_name
-from netsim.core.errors import EngineError, Interrupted
-from netsim.core.interrupt import stop_promptly
+from netsim.core.errors import EngineError
 from netsim.core.messages import Message, message
+from netsim.core.portability import make_relative_path
 from netsim.network.build import build_model
 from netsim.results.cost import estimate_price
 from netsim.results.docker_releases import list_newer_release_notes
@@ -121,12 +121,10 @@ def plan(
     seed = scenario.seed if search.seed is None else search.seed
     started_at_s = time.perf_counter()
     answer = _Answer(PlanSummary(unit="/s" if question.max_load else "nodes"))
-    is_interrupted = True
     with (
         own_invalid_variants(original),
         open_runner(execution, seed, engine, allowances=allowances) as runner,
-        suppress(Interrupted),
-        stop_promptly(_limit_time(runner, search.max_time_s)),
+        limit_time(runner, search.max_time_s) as ending,
     ):
         goal = NPlus(question.n_plus, question.accept, question.spine_down, question.zone_down)
         planner = CapacityPlanner(runner, goal, search)
@@ -136,7 +134,6 @@ def plan(
             answer.purchaser.run()
         else:
             _run_search(planner, base, question, types, answer)
-        is_interrupted = runner.stop()
 
     planner.notes += _list_closing_notes(planner, scenario, question, answer.summary)
     notes += [*dict.fromkeys(planner.notes), *catalog_notes]
@@ -155,19 +152,27 @@ def plan(
     prices = [types[0].price] if types else [each.price for each in scenario.nodes.values()]
     price = next(filter(None, prices), None)
     is_verified = is_purchase and planner.status == "pass"
+    points = sorted(planner.evaluated_points, key=lambda point: point.at or 0.0)
+    patch = None
+    if answer.sizer and answer.sizer.hardware and not ending.is_early:
+        changes = (*answer.sizer.hardware, *(change.split() if change else ()))
+        patch = build_whole_patch(original, changes)
+        notes += [] if patch else [message("analysis.no_patch")]
     return PlanData(
         scenario=ScenarioIdentity(name=scenario.name, sha256=scenario.sha256),
         question=question,
         thresholds=(*stated, *implicit),
         implicit_thresholds=len(implicit),
-        status="inconclusive" if is_interrupted and not is_verified else planner.status,
+        status="inconclusive" if ending.is_early and not is_verified else planner.status,
         summary=answer.summary,
         machine=best.machine if best else None,
         count=best.count if best else None,
         monthly_cost=best.monthly_cost if best else None,
         changes=change.instructions if change else (),
         set=dict(change.cli_overrides) if change else {},
-        diff=describe_edits(original, change)["diff"] if change else "",
+        diff=patch.format_excerpt() if patch else "",
+        patch=patch.format_diff() if patch else "",
+        patch_folder=make_relative_path(patch.folder) if patch else os.curdir,
         candidates=tuple(answer.candidates),
         limited_by=planner.limiting_point,
         forecast=answer.forecaster.forecast if answer.forecaster else None,
@@ -175,8 +180,8 @@ def plan(
         price=_estimate_price(scenario, question, answer.summary, machine),
         counts_traffic=bool(scenario.traffic_prices.by_kind),
         currency=price.currency if price else None,
-        contradictions=tuple(planner.non_monotonic_pairs),
-        points=tuple(sorted(planner.evaluated_points, key=lambda point: point.at or 0.0)),
+        contradictions=_list_contradictions(points, is_load=answer.summary.unit != "nodes"),
+        points=tuple(points),
         notes=tuple(notes),
         hostnames=get_hostnames(scenario),
         manifest=PlanManifest(
@@ -186,17 +191,18 @@ def plan(
             events=runner.events,
             wall_s=time.perf_counter() - started_at_s,
             tolerance=search.tolerance or TOLERANCE,
-            interrupted=is_interrupted,
+            interrupted=ending.interrupted,
+            timed_out=ending.timed_out,
         ),
     )
 
 
-def _limit_time(runner: Runner, max_time_s: float | None) -> Callable[[], bool]:
-    """Let a runner also stop after some time, and return its new test."""
-    is_interrupted = runner.stop
-    deadline_s = time.monotonic() + (max_time_s or math.inf)
-    runner.stop = lambda: is_interrupted() or time.monotonic() > deadline_s
-    return runner.stop
+def _list_contradictions(
+    points: Sequence[PlanPoint], *, is_load: bool
+) -> tuple[tuple[float, float], ...]:
+    """Return each passing and failing point of which the passing one asks for more."""
+    passed, failed = ([x.at for x in points if x.at and x.status == s] for s in ("pass", "fail"))
+    return tuple((good, bad) for good in passed for bad in failed if (good > bad) == is_load)
 
 
 def asks_for_purchase(question: PlanQuestion, overrides: Overrides) -> bool:

@@ -367,11 +367,19 @@ def change_cores(
     """Return the change that gives each node of a group `new` CPUs."""
     step = message("change.cores", group=group, old=scenario.nodes[group].cores, new=new)
     change = ScenarioChange.from_keys_and_value([("nodes", group, "cores")], new, step, note=note)
+    return _remove_own_price(scenario, group, change, "change.price_unknown")
+
+
+def _remove_own_price(
+    scenario: Scenario, group: str, change: ScenarioChange, note_code: str
+) -> ScenarioChange:
+    """A file must not keep the price of the smaller nodes, and the user must be told."""
     price = "nodes", group, "price"
     if not scenario.get_input_at(price):
         return change
-    # A file must not keep the price of the smaller nodes.
-    return change._replace(cli_overrides={**change.cli_overrides, format_key_path(price): "null"})
+    overrides = {**change.cli_overrides, format_key_path(price): "null"}
+    notes = (*change.notes, message(note_code, group=group))
+    return change._replace(cli_overrides=overrides, notes=notes)
 
 
 def count_additions(change: ScenarioChange) -> int:
@@ -448,7 +456,7 @@ def propose_more_nodes(
 def propose_larger_machine(scenario: Scenario, group: str, cores: int) -> Iterator[ScenarioChange]:
     """Propose the smallest type of the group's machine family with `cores`, or else its largest.
 
-    Other families have other CPUs. Nothing is proposed if the group overrides what would change.
+    Other families have other CPUs. Nothing is proposed if the group overrides the hardware.
     """
     spec = scenario.nodes[group]
     catalog = load_machine_catalog()
@@ -466,16 +474,16 @@ def propose_larger_machine(scenario: Scenario, group: str, cores: int) -> Iterat
     if name := min(sizes, key=lambda x: (sizes[x] < cores, abs(sizes[x] - cores)), default=None):
         old, new = (NodeGroup.model_validate({"machine": each}) for each in (spec.machine, name))
         changed = {key: value for key, value in new if value != getattr(old, key)}
-        if all(getattr(spec, key) == getattr(old, key) for key in changed):
-            yield ScenarioChange(
+        if all(getattr(spec, key) == getattr(old, key) for key in changed if key != "price"):
+            step = message(
+                "change.machine", group=group, old=spec.machine, new=name, cores=new.cores
+            )
+            change = ScenarioChange(
                 {("nodes", group, key): value for key, value in changed.items()},
                 {format_key_path(("nodes", group, "machine")): name},
-                (
-                    message(
-                        "change.machine", group=group, old=spec.machine, new=name, cores=new.cores
-                    ),
-                ),
+                (step,),
             )
+            yield _remove_own_price(scenario, group, change, "change.list_price")
 
 
 def keep_managers_odd(scenario: Scenario, group: str, count: int) -> int:

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import cached_property
+from itertools import takewhile
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from netsim.analysis.inputs.loading import loads
@@ -162,13 +163,23 @@ class Patcher:
     def _edit_scenario(
         self, texts: dict[str, str], path: PathTuple, text: str, *, only_existing: bool
     ) -> None:
-        if self._scenario_file:
-            file = os.path.realpath(find_defining_file(self._original, path))
-            old = parse_spans(texts[file]).find(path)
-            new = None if text == "null" else text
-            is_same = old and new and old.to_data() == parse_spans(new).to_data()
-            if not is_same and (old or (new and not only_existing)):
-                texts[file] = set_value(texts[file], path, new)
+        """Edit the file that the user has named. Other scenarios may build on those below it."""
+        file = self._scenario_file
+        if file is None:
+            return
+        defining = os.path.realpath(find_defining_file(self._original, path))
+        inherited = parse_spans(texts[defining]) if defining != file else None
+        old = parse_spans(texts[file]).find(path) or (inherited and inherited.find(path))
+        new = None if text == "null" else text
+        is_same = old and new and old.to_data() == parse_spans(new).to_data()
+        if is_same or not (old or (new and not only_existing)):
+            return
+        list_path = tuple(takewhile(lambda key: not isinstance(key, int), path))
+        items = inherited.find(list_path) if inherited and list_path != path else None
+        if items and not parse_spans(texts[file]).find(list_path):  # A list replaces all of it.
+            texts[file] = set_value(texts[file], list_path, items.format_flow())
+        is_inherited = inherited and not items and inherited.find(path)
+        texts[file] = set_value(texts[file], path, text if is_inherited else new)
 
     def load(self, texts: Mapping[str, str], manual: Iterable[ScenarioChange] = ()) -> Scenario:
         """Return the scenario of some texts, with the manual changes as overrides."""
@@ -224,6 +235,14 @@ def describe_edits(scenario: Scenario, change: ScenarioChange) -> dict[str, Any]
         manual = tuple(part for part in parts if part.is_manual)
     steps = tuple(part.title for part in manual)
     return {"diff": diff, "edits_stack": edits_stack, "manual_steps": steps}
+
+
+def build_whole_patch(scenario: Scenario, changes: Sequence[ScenarioChange]) -> FilePatch | None:
+    """Return the patch for some changes, or None if the files cannot express each of them."""
+    if not (scenario.source and os.path.isfile(scenario.source)):
+        return None
+    patcher = Patcher(scenario)
+    return None if patcher.edit(changes).manual else patcher.build_patch(changes)
 
 
 def convert_overrides_to_changes(

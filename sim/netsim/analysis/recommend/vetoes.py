@@ -1,4 +1,4 @@
-"""The reasons for which no search tries a change, in the order in which they are tested."""
+"""What no recommendation, fix or plan may change, in the order in which that is tested."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.judging import check_deployment
 from netsim.analysis.recommend.change import ScenarioChange
 from netsim.analysis.recommend.evasion import find_exposed_services, list_spared_services
 from netsim.analysis.recommend.memory_budget import compute_memory_shortages
@@ -14,7 +15,10 @@ from netsim.network.build import build_model
 from netsim.network.model.rescheduling import can_change_node, list_movable_stores
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.safety import list_risks_of_other_nodes, list_stores_with_local_data
+from netsim.scenario.schema.placement import ResourceAmounts
 from netsim.scenario.schema.root import Scenario
+
+_CONSTRAINTS_KEY = "placement", "constraints"
 
 
 class _Step(NamedTuple):
@@ -30,7 +34,7 @@ def find_veto(
 ) -> Message | None:
     """Return why a change must not be made, or None."""
     step = _Step(change, before, load_after)
-    for veto in (_is_invalid, _adds_risk, _exposes_data, _lacks_memory, _evades_fault):
+    for veto in _VETOES:
         try:
             if reason := veto(step):
                 return reason
@@ -41,6 +45,31 @@ def find_veto(
 
 def _is_invalid(step: _Step) -> Message | None:
     return None if step.change.is_valid(step.before.system) else message("veto.invalid")
+
+
+def _loosens_constraint(step: _Step) -> Message | None:
+    """A constraint can isolate a service. It may go to end an outage, but never for capacity."""
+    system = step.before.system
+    for path, kept in step.change.values_by_key_path.items():
+        spec = system.services.get(str(path[1])) if path[2:] == _CONSTRAINTS_KEY else None
+        if spec is None or set(spec.placement.constraints) <= set(kept):
+            continue
+        is_for_outage = any(x.code == "change.remove_constraints" for x in step.change.instructions)
+        if not is_for_outage or _lacks_room(step.before, str(path[1])):
+            return message("veto.constraints")
+    return None
+
+
+def _lacks_room(swarm: Experiment, service: str) -> bool:
+    """Return whether a service has nodes to run on, but does not fit even while all are up."""
+    blocked = check_deployment(swarm)
+    if not (blocked and ("no_suitable_node", service) in blocked.obstacles):
+        return False
+    empty = swarm.with_values(
+        {("services", service, "resources", "reservations"): ResourceAmounts.defaults()}
+    )
+    still = check_deployment(empty)
+    return not (still and ("no_suitable_node", service) in still.obstacles)
 
 
 def _adds_risk(step: _Step) -> Message | None:
@@ -77,6 +106,9 @@ def _evades_fault(step: _Step) -> Message | None:
     exposed = find_exposed_services(step.before.system) if step.before.event == "planned" else ()
     spared = list_spared_services(step.load_after(), exposed) if exposed else ()
     return message("veto.evades_fault", service=spared[0]) if spared else None
+
+
+_VETOES = _is_invalid, _loosens_constraint, _adds_risk, _exposes_data, _lacks_memory, _evades_fault
 
 
 def measure_memory_shortage(scenario: Scenario) -> float:

@@ -110,6 +110,7 @@ rows_in_doubt: >-
   --effort full.
 rows_unfinished: "The run of {{ rows | listed(limit=3) }} now ends before its outcome is known."
 nothing_compared: The two sides have no service, workload or figure in common, so nothing could be compared.
+no_patch: There is no patch, because your files cannot express all of this answer.
 side_interrupted: Ctrl-C or --max-time ended a simulation, so the comparison is incomplete.
 unmatched_workloads: "Not compared, because only one side has them: {{ workloads | listed }}."
 

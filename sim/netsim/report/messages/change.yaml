@@ -244,6 +244,8 @@ must_be_independent: Do this only if no call needs the result of another.
 buffers_are_fixed: If the switches cannot give a port that much, this needs other switches.
 no_manager_api: Do this only if {{ service }} does not use the Docker API of a manager.
 restarts_tasks: This replaces every task in a rolling update, which spreads them again. It does not help while a node is down.
+price_unknown: Your price for {{ group }} is removed, because it was for the smaller nodes. Add the new one.
+list_price: The list price of the new type replaces your own price for {{ group }}. Add yours again once you have it.
 cannot_scale: >-
   More replicas of {{ service }} were not tried, because it may store data or have to run alone. If you constrain it
   to some nodes, only those need more CPUs.

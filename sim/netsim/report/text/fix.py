@@ -264,6 +264,8 @@ def describe_verdict(fix: FixData) -> tuple[str, str]:
     """Return the status, and how many goals are met."""
     if fix.manifest.interrupted:
         return "INTERRUPTED", "The changes so far were not verified."
+    if fix.manifest.timed_out:
+        return "INCONCLUSIVE", "--max-time ended the search before the changes were verified."
     required = [each for each in fix.goals if each.is_required]
     met = sum(each.after.status == "pass" for each in required)
     how = "with the patch" if fix.changes else "without any change"

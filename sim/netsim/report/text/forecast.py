@@ -16,6 +16,7 @@ from netsim.report.presentation.limits import format_factor, label_limit
 from netsim.report.presentation.phrases import drop_period, format_max_load, to_sentence
 from netsim.report.presentation.view import Verdict
 from netsim.report.text.layout import format_section, format_table, wrap
+from netsim.report.text.order import build_order_table, list_price_dates
 from netsim.report.text.page import (
     FormattedTable,
     format_command_output,
@@ -81,6 +82,7 @@ class ForecastText:
             format_section("FORECAST", format_table(figures)),
             format_section("WHAT RUNS OUT (calculated, without changes)", table.format()),
             format_section("STEPS (simulated)", *steps),
+            format_section("ORDER", self.build_order_table().format()),
             format_notes(self.list_notes()),
             verdict=self.verdict[:2],
             report_path=report_path,
@@ -112,6 +114,8 @@ class ForecastText:
             text += f" With {count}, they hold through {self._name_month(final.end_month)}."
         if self.plan.manifest.interrupted:
             return Verdict("INTERRUPTED", text, "warning")
+        if self.plan.manifest.timed_out:
+            return Verdict("INCONCLUSIVE", f"{text} --max-time ended the plan there.", "warning")
         if final.end_month < self.forecast.months:
             text += f" No change was found for {self._name_month(final.end_month + 1)}."
         if is_fragile := today.single_points or (
@@ -158,6 +162,16 @@ class ForecastText:
         columns = ("When", "Change", "Cost per month", "Max load", "Verified until", "Next limit")
         return FormattedTable(columns, [*map(self._format_step, self.forecast.stages)])
 
+    def build_order_table(self) -> FormattedTable:
+        """Return the machines of each step, with its date and its sum."""
+        tables = [build_order_table(x.order, self.plan.currency) for x in self.forecast.stages]
+        rows = [
+            (self._format_step(step)[0], *row)
+            for step, table in zip(self.forecast.stages, tables, strict=True)
+            for row in table.rows
+        ]
+        return FormattedTable(("When", *tables[0].columns), rows)
+
     def name_node_down(self) -> str:
         """Name the crashes behind `node_down`, which leaves out those that fail at any load."""
         fatal = join_with_conjunction(self.forecast.today.single_points, "or", limit=2)
@@ -182,6 +196,7 @@ class ForecastText:
                 if self._today.monthly_cost is None
                 else "The final cost is unknown, because the new hardware has no price."
             )
+        yield from list_price_dates([x for step in self.forecast.steps for x in step.order])
         yield from list_default_notes(Summary(assumptions=self.forecast.defaults))
         notes = (note for step in self.forecast.steps for note in step.notes)
         yield from dict.fromkeys(map(render, (*notes, *self.plan.notes)))

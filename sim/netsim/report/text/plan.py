@@ -70,7 +70,7 @@ def render_plan_text(
         format_section("THRESHOLDS", *thresholds),
         format_section("RESULT", format_table(facts)),
         format_section(
-            "CHANGES (the answer needs them)",
+            "CHANGES (the answer needs them)" if plan.changes else "CHANGES",
             *(wrap(each, "  - ") for each in list_plan_changes(plan)),
             format_diff(plan.diff),
         ),
@@ -174,7 +174,12 @@ def describe_verdict(plan: PlanData) -> tuple[str, str]:
         if bound is not None
     ]
     if not bounds:
-        return word, "The runs could not decide whether the thresholds are met."
+        reason = (
+            "--max-time ended before the runs could"
+            if plan.manifest.timed_out
+            else "The runs could not"
+        )
+        return word, f"{reason} decide whether the thresholds are met."
     return word, f"{subject}: {' and '.join(bounds)}."
 
 

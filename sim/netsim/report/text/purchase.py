@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
 from netsim.analysis.plan.result import (
     OrderLine,
@@ -14,7 +14,6 @@ from netsim.analysis.plan.result import (
 from netsim.core.file_patch import format_apply_command
 from netsim.core.formatting import format_count, format_rps, join_with_conjunction
 from netsim.core.portability import quote_set_options
-from netsim.core.prices import format_money
 from netsim.core.stats.intervals import Estimate
 from netsim.report.messages import render
 from netsim.report.presentation.case_names import format_failure_condition
@@ -23,6 +22,12 @@ from netsim.report.presentation.matrix_figures import format_error_duration, for
 from netsim.report.presentation.phrases import drop_period, to_sentence
 from netsim.report.text.forecast import name_tolerated_failures
 from netsim.report.text.layout import format_section, wrap
+from netsim.report.text.order import (
+    build_order_table,
+    describe_order,
+    format_price,
+    list_price_dates,
+)
 from netsim.report.text.page import (
     FormattedTable,
     format_command_output,
@@ -36,6 +41,8 @@ from netsim.scenario.goals import is_about_failures
 PATCH_FILE = "plan.patch"
 #: A step names this many of its changes, and the page this many assumptions. -v has them all.
 MAX_NAMED_CHANGES, MAX_ASSUMPTIONS = 4, 2
+#: The changes that the order stands for.
+SIZE_CHANGES = ("change.nodes", "change.managers", "change.cores", "change.machine")
 #: A lasting outage names this many of the services that it takes down.
 MAX_NAMED_SERVICES = 2
 _UNFINISHED_STAGES = {
@@ -46,7 +53,7 @@ _UNFINISHED_STAGES = {
 }
 _STAGE_TITLES = {
     "calculated": "Calculated, not yet verified",
-    "search": "Not verified",
+    "search": "Candidate, not yet verified",
     "all_nodes": "Verified with all nodes up",
     "verified": "Verified",
 }
@@ -82,6 +89,11 @@ class PurchaseText:
         purchase = self.purchase
         if self.plan.manifest.interrupted and self.plan.status != "pass":
             return "INTERRUPTED", _UNFINISHED_STAGES[purchase.stage]
+        if self.plan.manifest.timed_out and self.plan.status != "pass":
+            return (
+                "INCONCLUSIVE",
+                f"--max-time ended the search. {_UNFINISHED_STAGES[purchase.stage]}",
+            )
         if self.plan.status == "pass":
             return "PASS", f"{self._summarize_steps()} Verified at {self.goal}."
         limit = drop_period(self._rename(render(purchase.limit))) if purchase.limit else ""
@@ -115,9 +127,13 @@ class PurchaseText:
             return f"It takes {format_count(changes, 'free change')}, and no purchase."
         free = f"{format_count(changes, 'free change')} and " if changes else ""
         cost = self.purchase.monthly_cost
-        price = "at an unknown price" if cost is None else f"for {self._format_cost(cost)} a month"
+        price = (
+            "at an unknown price" if cost is None else f"for {self._format_cost(cost)} more a month"
+        )
         counts = {"new machine": machines, "other purchase" if machines else "purchase": others}
         purchases = " and ".join(format_count(n, noun) for noun, n in counts.items() if n)
+        if canceled := sum(line.replaces.quantity for line in self._lines if line.replaces):
+            purchases += f" in place of {canceled}"
         return f"It takes {free}{purchases}, {price}."
 
     def list_key_figures(self) -> Iterator[tuple[str, str, str]]:
@@ -151,6 +167,11 @@ class PurchaseText:
             text = "has a max load that was not searched"
         if purchase.max_rps.value == 0:
             text = "fails at any load"
+        elif purchase.max_rps.value:
+            low, high = (format_rps(x or 0) for x in (purchase.max_rps.low, purchase.max_rps.high))
+            text += f" ({low.removesuffix(' req/s')} to {high.removesuffix(' req/s')})"
+            if purchase.max_rps.value < purchase.current_rps:
+                text += f", which is below today's {format_rps(purchase.current_rps)}"
         cause = purchase.bottleneck
         return self._rename(f"{text}; the limit is {render(cause.message)}" if cause else text)
 
@@ -174,6 +195,8 @@ class PurchaseText:
         if more := len(step.changes) - len(texts):
             texts.append(f"{more} more")
         text = to_sentence(join_with_conjunction(texts))
+        if old := [each.replaces for each in step.order if each.replaces]:
+            text += f" Then cancel the old {describe_order(old, self.plan.currency)}."
         if step.event:
             text += f" It is needed {format_failure_condition(step.event)}."
         if step.reason:
@@ -182,29 +205,23 @@ class PurchaseText:
 
     def build_order_table(self) -> FormattedTable:
         """Return a row for each kind of machine to buy."""
-        rows: list[tuple[str, ...]] = []
-        for line in (each for step in self.purchase.steps for each in step.order):
-            replaced = line.replaces and _describe_machines(line.replaces, self.plan.currency)
-            unit = line.unit_monthly_cost
-            price = "no price" if unit is None else self._format_cost(unit)
-            rows.append(
-                (line.group, str(line.quantity), _name_type(line), price, replaced or "nothing")
-            )
-        return FormattedTable(("Group", "Quantity", "Type", "Each a month", "Replaces"), rows)
+        return build_order_table(self._lines, self.plan.currency)
+
+    @property
+    def _lines(self) -> list[OrderLine]:
+        return [each for step in self.purchase.steps for each in step.order]
 
     def list_order_notes(self) -> Iterator[str]:
         """Yield the totals, the date of the prices, and the alternative."""
         purchase = self.purchase
-        lines = [each for step in purchase.steps for each in step.order]
-        if not lines:
+        if not self._lines:
             return
         if purchase.new_monthly_cost is not None:
             costs = purchase.current_monthly_cost or 0.0, purchase.new_monthly_cost
             yield "All nodes cost {} a month today, and {} afterward.".format(
                 *map(self._format_cost, costs)
             )
-        if dates := list(dict.fromkeys(each.price_date for each in lines if each.price_date)):
-            yield f"The catalog's prices are as of {join_with_conjunction(dates)}."
+        yield from list_price_dates(self._lines)
         if other := purchase.alternative:
             kind = "larger" if any(each.replaces for each in other.order) else "more"
             order = describe_order(other.order, self.plan.currency)
@@ -305,7 +322,7 @@ class PurchaseText:
         )
 
     def _format_cost(self, monthly_cost: float) -> str:
-        return format_money(monthly_cost, self.plan.currency)
+        return format_price(monthly_cost, self.plan.currency)
 
     def _rename(self, text: str) -> str:
         return replace_node_names(text, self.plan.hostnames)
@@ -314,35 +331,15 @@ class PurchaseText:
 def describe_stage(purchase: Purchase, currency: str | None) -> str:
     """Return a line for a plan that has reached a stage."""
     order = [line for step in purchase.steps for line in step.order]
-    free = sum(each.kind == "change" for each in purchase.steps)
-    parts = [format_count(free, "free change")] if free else []
+    changes = (each for step in purchase.steps for each in step.changes)
+    settings = [render(x) for x in changes if not (order and x.code in SIZE_CHANGES)]
+    parts = [join_with_conjunction(settings, limit=MAX_NAMED_CHANGES)] if settings else []
     if order:
         cost = purchase.monthly_cost
-        price = "" if cost is None else f", for {format_money(cost, currency)} more a month"
-        parts.append(describe_order(order, currency) + price)
+        price = "" if cost is None else f", for {format_price(cost, currency)} more a month"
+        parts.append(f"buy {describe_order(order, currency)}{price}")
     title = _STAGE_TITLES[purchase.stage or "calculated"]
-    return f"{title}: {' and '.join(parts) or 'nothing has to change'}."
-
-
-def describe_order(order: Sequence[OrderLine], currency: str | None) -> str:
-    """Return a phrase such as `4 x cpx42 at 69.49 EUR for app`, with what that replaces."""
-    texts = []
-    for line in order:
-        replaced = (
-            f", replacing {_describe_machines(line.replaces, currency)}" if line.replaces else ""
-        )
-        texts.append(f"{_describe_machines(line, currency)} for {line.group}{replaced}")
-    return "; ".join(texts)
-
-
-def _describe_machines(line: OrderLine, currency: str | None) -> str:
-    unit = line.unit_monthly_cost
-    price = "" if unit is None else f" at {format_money(unit, currency)}"
-    return f"{line.quantity} x {_name_type(line)}{price}"
-
-
-def _name_type(line: OrderLine) -> str:
-    return line.machine or format_count(line.cores, "CPU")
+    return f"{title}: {'; '.join(parts) or 'nothing has to change'}."
 
 
 def _format_max_load(rps: Estimate | None) -> str:

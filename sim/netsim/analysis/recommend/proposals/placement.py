@@ -20,12 +20,12 @@ from netsim.scenario.calls import iter_calls
 from netsim.scenario.safety import can_move
 from netsim.scenario.schema.root import Scenario
 
-#: A constraint crowds a service if it could use this multiple of the cores without it.
+#: The managers crowd a service if the workers have this multiple of their cores.
 MIN_CORE_GAIN = 1.5
 
 
 def propose_fewer_constraints(cause: Diagnosis) -> Iterator[ScenarioChange]:
-    """Propose removing a constraint that leaves a service no node, or crowds it on a few.
+    """Propose removing a constraint that leaves a service no node, or all its tasks on one.
 
     Those on a hostname go first, and then the narrowest. Tasks are never moved to the managers,
     and those that are on them may need the Docker API.
@@ -41,9 +41,7 @@ def propose_fewer_constraints(cause: Diagnosis) -> Iterator[ScenarioChange]:
         pins.sort(key=lambda x: (not x.startswith("node.hostname"), _count_cores(cause.model, [x])))
         for count in range(1, len(pins) + 1):
             kept = [text for text in old if text not in pins[:count]]
-            is_wider = _count_cores(cause.model, kept) >= MIN_CORE_GAIN * _count_cores(
-                cause.model, old
-            )
+            is_wider = _count_cores(cause.model, kept) > _count_cores(cause.model, old)
             if is_wider or cause.code == "no_suitable_node":
                 step = message("change.remove_constraints", service=name, constraints=pins[:count])
                 yield _change_constraints(name, kept, step)
