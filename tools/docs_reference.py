@@ -35,7 +35,8 @@ OUTPUT_FILES = """\
 ## Output files
 
 - While a command runs, its earlier results are renamed to `NAME.previous`, so that no gate takes
-  them for new ones. They are removed once the new result is complete.
+  them for new ones. They are removed once the new result is complete. A usage error of
+  `plan` or `fix` leaves them in place.
 - If a file that netsim did not write has the name of an output, it is kept as `NAME.bak`.
 - The plain text of `check`, `explain`, `trace` and `schema` is the exception. It replaces other
   plain text without a backup, as the shell's `>` does.
