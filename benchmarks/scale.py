@@ -126,6 +126,7 @@ def read_answer(file: Path) -> Figures:
         "max_load_rps": (summary["capacity"] or {}).get("rps"),
         "totals": result["manifest"].get("totals"),
         "work_s": result["manifest"].get("work_s"),
+        "budget_s": result["manifest"].get("budget_s"),
     }
 
 

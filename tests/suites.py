@@ -49,6 +49,8 @@ JOBS_BY_SUITE = {
         "large": (
             "tests/benchmarks/test_totals.py::test_work_and_memory_do_not_grow[medium]",
             "tests/benchmarks/test_totals.py::test_work_and_memory_do_not_grow[one-application]",
+            "tests/benchmarks/test_totals.py::test_work_and_memory_do_not_grow[large]",
+            "tests/benchmarks/test_references.py::test_default_answer_agrees_with_its_reference[medium]",
         ),
     },
 }

@@ -1,4 +1,4 @@
-"""The default answer of each benchmark case takes no more runs, events and memory than recorded.
+"""The default answer of each benchmark case takes no more work and memory than recorded.
 
 The counts are exact, and the memory varies by a few percent. If the growth is intended, run
 `python -m benchmarks.scale CASE`, and say why in the commit message.
@@ -20,12 +20,13 @@ RECORDED = {case: each for case, each in read_results(RESULTS_FILE).items() if e
 @pytest.mark.sample("quickstart", "first-stack")
 @pytest.mark.parametrize("case", SMALL_CASES)
 def test_runs_and_events_do_not_grow(case: str) -> None:
-    recorded = RECORDED[case]["totals"]
+    recorded = RECORDED[case]
 
-    totals = get_default_answer(case).manifest.totals
+    manifest = get_default_answer(case).manifest
 
-    assert totals.runs <= MAX_GROWTH_FACTOR * recorded["runs"]
-    assert totals.events <= MAX_GROWTH_FACTOR * recorded["events"]
+    assert manifest.totals.runs <= MAX_GROWTH_FACTOR * recorded["totals"]["runs"]
+    assert manifest.totals.events <= MAX_GROWTH_FACTOR * recorded["totals"]["events"]
+    assert manifest.work_s <= min(manifest.budget_s, MAX_GROWTH_FACTOR * recorded["work_s"])
 
 
 @pytest.mark.full
@@ -36,6 +37,6 @@ def test_work_and_memory_do_not_grow(case: str) -> None:
 
     figures = read_results(get_benchmark_folder(case) / "figures.json")[case]
 
-    assert figures["totals"]["runs"] <= MAX_GROWTH_FACTOR * recorded["totals"]["runs"]
-    assert figures["totals"]["events"] <= MAX_GROWTH_FACTOR * recorded["totals"]["events"]
+    # The budget decides the work, so cheaper runs mean more of them.
+    assert figures["work_s"] <= min(figures["budget_s"], MAX_GROWTH_FACTOR * recorded["work_s"])
     assert figures["peak_mib"] <= MAX_GROWTH_FACTOR * recorded["peak_mib"]

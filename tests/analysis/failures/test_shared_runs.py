@@ -74,7 +74,7 @@ def test_full_queue_of_parcel_gives_wrong_rows_only_without_splitting(
     if not is_split:
         monkeypatch.setattr(attribution.Attribution, "_suspects", ())
         monkeypatch.setattr(attribution.Attribution, "_has_ended", lambda *_: True)
-        monkeypatch.setattr(attribution.Attribution, "_may_be_hidden", lambda *_: False)
+        monkeypatch.setattr(attribution.Attribution, "_count_hidden", lambda *_: 0)
     pairs = ("update ledger", "update scan-api"), ("crash app-18", "crash app-36")
 
     for pair in pairs:
@@ -82,3 +82,14 @@ def test_full_queue_of_parcel_gives_wrong_rows_only_without_splitting(
 
     trapped = [cases[label] for label, _ in pairs if cases[label].during]
     assert list_wrong_rows(matrix, trapped) == ([] if is_split else [x for x, _ in pairs])
+
+
+@pytest.mark.parametrize("label", ["crash app-25", "crash edge-1"])
+def test_few_requests_of_a_tenant_do_not_turn_a_past_outage_into_a_lasting_one(label: str) -> None:
+    matrix = start_answer(load(REPO_ROOT / "tests/data/swarms/clinics.yaml")).screen_matrix()
+    series = next(each for each in matrix.series if each.case.label == label)
+
+    matrix.simulate(series, Extent(0.05))
+
+    assert not series.row.is_ongoing
+    assert series.row.projected_failures == pytest.approx(series.row.failed.value)

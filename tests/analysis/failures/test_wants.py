@@ -58,7 +58,7 @@ def list_methods(matrix: FailureMatrix) -> dict[str, str]:
 @pytest.fixture
 def _light(monkeypatch: pytest.MonkeyPatch) -> None:
     """Make the rows as costly as in a large swarm, where each gets a tenth of the load."""
-    monkeypatch.setattr(wants, "choose_extent", lambda *_: Extent(0.1))
+    monkeypatch.setattr(wants, "choose_extent", lambda *_, **__: Extent(0.1))
     monkeypatch.setattr(wants, "is_shareable", lambda _: False)
     monkeypatch.setattr(wants, "estimate_work_s", lambda *_: 1)
     monkeypatch.setattr(FailedRequests, "grows_with_load", True)  # Made-up runs have no causes.
@@ -109,6 +109,18 @@ def test_row_near_saturation_is_repeated_at_the_full_load(utilization: float, me
     refine(matrix)
 
     assert crash.row.method == method
+
+
+@pytest.mark.usefixtures("_light")
+@pytest.mark.parametrize(("utilization", "is_repeated"), [(0.9, False), (1.2, True)])
+def test_expected_overload_is_repeated_before_the_advice(utilization, is_repeated) -> None:
+    matrix = screen(script=harm_web_most, **NO_BUDGET)
+    crash = predict_utilization(find_series(matrix, "worker-2"), utilization, "worker-3/cpu")
+    matrix.series = [crash, find_series(matrix, "web")]
+
+    refine(matrix, Need.CONFIRMATION)
+
+    assert crash.has_full_rate == is_repeated
 
 
 @pytest.mark.usefixtures("_light")

@@ -80,7 +80,8 @@ def test_task_stays_on_the_node_of_a_fault_or_the_change_is_not_tried(
         Experiment(scenario).with_changes, on_veto=lambda _, why: reasons.append(why.code)
     )
 
-    proposals = propose_settings(scenario, moved, message("change.assume"))
+    step = message("change.remove_constraints", service="api", constraints=[])
+    proposals = propose_settings(scenario, moved, step)
     changed = [each.apply_to(scenario) for each in search.iter_admitted(proposals)]
 
     assert reasons == vetoes

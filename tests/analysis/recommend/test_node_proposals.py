@@ -225,9 +225,9 @@ def test_another_node_is_not_proposed_for_the_crash_of_local_data() -> None:
 
 @pytest.mark.parametrize(
     ("web", "code", "is_removed"),
-    [("replicas: 2", "cpu", False), ("mode: global", "no_suitable_node", True)],
+    [("replicas: 1", "single_replica", False), ("mode: global", "no_suitable_node", True)],
 )
-def test_wide_constraint_goes_only_if_a_task_has_no_node(
+def test_constraint_goes_if_a_task_has_no_node_but_not_for_a_single_replica(
     web: str, code: str, *, is_removed: bool
 ) -> None:
     web += ", placement: {constraints: [node.hostname != app-1]}"

@@ -22,6 +22,7 @@ from netsim.results.impact.outcome import ClientImpact, measure_client_impact
 from netsim.results.impact.recovery import MIN_TIME_TO_DECLARE_NOT_RECOVERED_PS
 from netsim.results.records.accounts import BACKGROUND_KINDS
 from netsim.results.records.run_record import JobInterruption, RunRecord
+from netsim.results.schema.outcome import Outcome
 from netsim.results.schema.place import Place
 from netsim.scenario.load_factor import list_request_workloads
 from netsim.scenario.problems import PathTuple
@@ -83,6 +84,8 @@ def measure_scaled_impact(
             history = History.from_record(next(iter(record.workloads.values())))
             if not harm.problem.is_final:
                 harm = _use_up_dead_connections(harm, of_requests, history.bucket_ps)
+        if record.outcomes[0].result is Outcome.RECOVERS:
+            harm = _leave_faint_end_open(harm)
         return _scale_harm(harm, 1 / own_share)
 
     impact = measure_client_impact(record, 0, scale)
@@ -118,6 +121,16 @@ def _use_up_dead_connections(harm: Harm, losses: Sequence[Loss], bucket_ps: int)
     has_ended = harm.is_ongoing and kept < 1 and final_error_rate < MAX_ERROR_RATE
     problem = None if has_ended else harm.problem
     return harm._replace(final_error_rate=final_error_rate, problem=problem)
+
+
+def _leave_faint_end_open(harm: Harm) -> Harm:
+    """Return a harm that is not ongoing, if its last requests were served.
+
+    With few requests, the period that is judged reaches back into an outage that may have ended.
+    """
+    if not (harm.is_ongoing and harm.problem and not harm.problem.persists):
+        return harm
+    return harm._replace(problem=None, final_error_rate=0.0, may_go_on=True)
 
 
 def _scale_harm(harm: Harm, factor: float) -> Harm:

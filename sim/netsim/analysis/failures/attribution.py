@@ -51,7 +51,10 @@ class Attribution:
         record = shared.record
         # Each look at a large record would read it from the disk.
         self._record = replace(
-            record, workloads=dict(record.workloads), accounts=dict(record.accounts)
+            record,
+            workloads=dict(record.workloads),
+            accounts=dict(record.accounts),
+            calls=dict(record.calls),
         )
         labels = {event["fault"]: index for index, event in enumerate(record.failovers)}
         self._indexes = {series: labels[series.case.label] for series in members}
@@ -69,9 +72,11 @@ class Attribution:
 
     def find_run(self, series: CaseSeries) -> CaseRun | None:
         """Return the run of one event, or None if the others may have changed what it shows."""
-        if series in self._suspects or not self._has_ended(series) or self._may_be_hidden(series):
+        if series in self._suspects or not self._has_ended(series):
             return None
-        return self._shared.measure(series.case, self._isolate(series))
+        run = self._shared.measure(series.case, self._isolate(series))
+        failed = run.impact.failed
+        return run if are_losses_similar(failed, failed + self._count_hidden(series)) else None
 
     def _find_owner(self, failure: FailedRequests) -> CaseSeries | None:
         """Return the event behind some failures, or the only one that their workload can meet."""
@@ -111,18 +116,23 @@ class Attribution:
     def _has_ended(self, series: CaseSeries) -> bool:
         return self._record.outcomes[self._indexes[series]].result is Outcome.RECOVERS
 
-    def _may_be_hidden(self, series: CaseSeries) -> bool:
+    def _count_hidden(self, series: CaseSeries) -> float:
+        """Return how many failures of an event, at the full load, others may have taken."""
+        hidden = 0.0
         event = self._record.failovers[self._indexes[series]]
         end_ps = get_swarm_recovery_time_ps(event) + RECOVERY_CHECK_WINDOW_PS
-        for name in series.footprint.workloads.intersection(self._failures):
+        for name in sorted(series.footprint.workloads.intersection(self._failures)):
             workload = self._record.workloads[name]
             bucket_ps = workload.outage_bucket_duration_ps
             period = slice(self._shared.at_ps // bucket_ps, end_ps // bucket_ps + 1)
             failed, hung, _, _ = self._count_foreign(series, workload)[period].sum(axis=0)
             started = workload.started_and_failed_by_outage_bucket[period, 0].sum()
             if failed + hung > MAX_HIDDEN_SHARE * started:
-                return True
-        return False
+                hidden += failed + hung
+        return hidden / (self._shared.extent.load_share * self._get_step_share(series))
+
+    def _get_step_share(self, series: CaseSeries) -> float:
+        return series.step_share if self._shared.extent.is_sampled else 1.0
 
     def _count_foreign(self, series: CaseSeries, workload: WorkloadRecord) -> Int64Array:
         """Return the sum of `FailedRequests.counts` of the failures that are not an event's."""
@@ -162,6 +172,7 @@ class Attribution:
             record,
             workloads=workloads,
             failures=own,
+            calls={name: each for name, each in record.calls.items() if name in footprint.waiting},
             serving_tasks={name: each for name, each in serving if name in footprint.services},
             dead_connections=record.dead_connections if has_dead else 0,
             cut_short_by=None,

@@ -80,6 +80,12 @@ class Usage(NamedTuple):
         names = self.model.scenario.endpoints
         return [name for name in names if name in counted] if self.run.is_shared else names
 
+    def list_calls(self) -> Iterable[Call]:
+        """Return the same for the calls."""
+        calls = self.model.graph.calls
+        accounts = self.run.record.accounts
+        return [x for x in calls if Place.of_call(x) in accounts] if self.run.is_shared else calls
+
     def is_shared(self, names: Iterable[str]) -> bool:
         """Return whether a workload that the run leaves out reaches one of some services."""
         reaching = self.screener.traffic.workloads
@@ -225,20 +231,21 @@ def _count_pool_slots(policy: ConnectionPolicy) -> float:
 
 
 def _iter_pools(usage: Usage) -> Iterator[Fill]:
-    graph = usage.model.graph
-    for call in graph.calls:
+    for call in usage.list_calls():
         amounts = usage.measure(Place.of_call(call), _read_in_progress, call.callees)
         subject = f"{call.source}/pool/{call.callee_label}"
         yield from usage.fill(
             subject, call.source, _count_pool_slots(call.spec.connection), amounts
         )
     for name, load in usage.model.scenario.load.items():
+        if usage.run.is_shared and name not in usage.run.record.workloads:
+            continue
         amounts = usage.measure(Place("workload", name), _read_in_progress)
         yield from usage.fill(f"{name}/pool", "", _count_pool_slots(load.connection), amounts)
 
 
 def _iter_concurrency_limits(usage: Usage) -> Iterator[Fill]:
-    for call in usage.model.graph.calls:
+    for call in usage.list_calls():
         if limit := call.spec.limit:
             amounts = _add_up(usage, call.source, limit, _read_in_progress)
             backends = sum(len(usage.model.services.get(name, ())) for name in call.callees)
@@ -249,7 +256,7 @@ def _iter_concurrency_limits(usage: Usage) -> Iterator[Fill]:
 
 
 def _iter_rate_limits(usage: Usage) -> Iterator[Fill]:
-    for call in usage.model.graph.calls:
+    for call in usage.list_calls():
         if limit := call.spec.rate_limit:
             amounts = _add_up(usage, call.source, limit, _read_started_per_s)
             subject = f"{call.source}/rate_limit/{call.callee_label}"

@@ -1,7 +1,7 @@
 """Chooses how much of each case its first run has, and estimates the work of a run.
 
 A case has the full rate of the workloads that reach it, and all of its steps, as far as that takes
-at most twice the work of its light run. A long drain or update always begins as a sample.
+little more work than its light run. A long drain or update always begins as a sample.
 """
 
 from __future__ import annotations
@@ -31,6 +31,8 @@ MIN_LIGHT_RPS = 50
 MAX_WORK_FRACTION = 0.9
 #: A row gets the full load if that takes at most this multiple of the work of a light run.
 MAX_FULL_RATE_COST = 2
+#: The same in a large matrix, where the budget may end before every row has had a run.
+MAX_LARGE_FULL_RATE_COST = 1.25
 #: The 95% interval of a Poisson count of this size is within a fifth of it.
 PRECISE_COUNT = 100
 #: Hundreds of cases can share a screener, and this takes time for each of hundreds of workloads.
@@ -51,13 +53,14 @@ def choose_load_share(cases: Sequence[CaseSeries], max_work_s: float) -> float:
     return share
 
 
-def choose_extent(series: CaseSeries, load_share: float) -> Extent:
+def choose_extent(series: CaseSeries, load_share: float, *, is_large: bool = False) -> Extent:
     """Return how much of a case its first run has, given the share of the matrix."""
     step_share = series.step_share
     # A sample gets more of the load, so that it sees as many failures.
     shares = (each for each in LOAD_SHARES if each * step_share <= load_share < 1)
     light = Extent(max(shares, default=load_share), is_sampled=step_share < 1)
-    max_work_s = MAX_FULL_RATE_COST * estimate_work_s(series, light)
+    ratio = MAX_LARGE_FULL_RATE_COST if is_large else MAX_FULL_RATE_COST
+    max_work_s = ratio * estimate_work_s(series, light)
     extents = (WHOLE, light._replace(load_share=1.0), light)
     return next(each for each in extents if estimate_work_s(series, each) <= max_work_s)
 

@@ -20,14 +20,25 @@ StandIns = dict[CaseSeries, list[CaseSeries]]
 
 def choose_stand_ins(cases: Sequence[CaseSeries]) -> StandIns:
     """Return the stand-ins of some events, which are in the order of their predictions."""
-    crashes = [x for x in cases if x.row_kind == "node" and is_shareable(x)]
-    others = [x for x in cases if x.row_kind != "node" or not is_shareable(x)]
-    outlooks = {series: series.describe_outlook(_measure_rps(series)) for series in others}
-    alike = find_stand_ins(cases[0].screener.model, outlooks, MAX_STAKE_RATIO)
-    stand_ins = {series: [other] for series, other in alike.items() if other is not series}
-    for group in group_by_key((_identify(series), series) for series in crashes).values():
-        stand_ins |= _cover_services(group)
-    return stand_ins
+    outlooks = {series: series.describe_outlook(_measure_rps(series)) for series in cases}
+    by_services = _cover_all_services(cases)
+    others = {series: each for series, each in outlooks.items() if series not in by_services}
+    alike = find_stand_ins(cases[0].screener.model, others, MAX_STAKE_RATIO)
+    return by_services | {series: [x] for series, x in alike.items() if x is not series}
+
+
+def list_crashes_of_new_services(cases: Sequence[CaseSeries]) -> set[CaseSeries]:
+    """Return the crashes that together hit every service. Some only have an alike stand-in."""
+    return set(_list_plain_crashes(cases)).difference(_cover_all_services(cases))
+
+
+def _list_plain_crashes(cases: Sequence[CaseSeries]) -> list[CaseSeries]:
+    return [series for series in cases if series.row_kind == "node" and is_shareable(series)]
+
+
+def _cover_all_services(cases: Sequence[CaseSeries]) -> StandIns:
+    groups = group_by_key((_identify(series), series) for series in _list_plain_crashes(cases))
+    return {x: others for group in groups.values() for x, others in _cover_services(group).items()}
 
 
 def pair_zones(cases: Sequence[CaseSeries]) -> StandIns:

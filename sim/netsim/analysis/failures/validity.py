@@ -86,8 +86,7 @@ def _describe_overload(
         time_s = LOSS_HORIZON_S
     refused = max(0.0, 1 - NEAR_SATURATION / level) * (rps or screener.load_rps) * time_s
     reason = message("doubt.fill", subject=subject)
-    # A shared repeat can only clear its rows, and this one is expected to fill something.
-    return Doubt(subject, level, reason, refused, needs_own_run=level >= 1)
+    return Doubt(subject, level, reason, refused, is_expected=level >= 1)
 
 
 def _iter_later_steps(series: CaseSeries, run: CaseRun) -> Iterator[Doubt]:
@@ -159,8 +158,9 @@ def _iter_remaining_failures(series: CaseSeries, run: CaseRun) -> Iterator[Doubt
     """
     # No failed request shows when the cause of these has ended.
     loses_only_calls = not run.impact.failed_requests and series.row.failed_async_calls
+    is_open = any(harm.may_go_on for harm in run.impact.harms.values())
     may_go_on = run.impact.problem or run.fails_at_end or loses_only_calls
-    if may_go_on and not series.prediction.is_ongoing:
+    if is_open or (may_go_on and not series.prediction.is_ongoing):
         yield Doubt(series.case, 1.0, message("doubt.remaining"), needs_own_run=True)
 
 

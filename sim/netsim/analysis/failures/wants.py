@@ -3,7 +3,7 @@
 | Need           | Run                                                                           |
 |----------------|-------------------------------------------------------------------------------|
 | `OUTAGE`       | The first one: whole if the matrix is small, else light, sampled and shared   |
-| `CONFIRMATION` | The worst row at the full rate, and averages that take seconds                |
+| `CONFIRMATION` | The worst row and its likeliest rival at the full rate, and cheap averages    |
 | `DOUBT`        | More of an event whose run may not stand for it, by its worst case            |
 | `DETAIL`       | The first one of a row with a stand-in, or a higher share for a small count   |
 | `PRECISION`    | The whole event at the full load, and then further runs to average            |
@@ -26,7 +26,11 @@ from netsim.analysis.failures.extent import (
 from netsim.analysis.failures.matrix import FailureMatrix
 from netsim.analysis.failures.packing import is_shareable
 from netsim.analysis.failures.series import CaseSeries
-from netsim.analysis.failures.stand_ins import choose_stand_ins, pair_zones
+from netsim.analysis.failures.stand_ins import (
+    choose_stand_ins,
+    list_crashes_of_new_services,
+    pair_zones,
+)
 from netsim.analysis.failures.thresholds import count_wanted_runs
 
 
@@ -59,6 +63,7 @@ class Wants:
         self._list_quoted = list_quoted
         self._version = -1
         self._wants = dict[CaseSeries, Want]()
+        self._unhit: Collection[CaseSeries] = ()
         rows_s = matrix.runner.allowances.rows_s
         lacking = [x for x in matrix.series if not (x.during or x.is_unreached)]
         self._share = choose_load_share(lacking, rows_s)
@@ -68,6 +73,8 @@ class Wants:
         if self._share < 1:
             matrix.stand_ins = pair_zones(lacking)
         if self._is_large:
+            self._first = {x: choose_extent(x, self._share, is_large=True) for x in lacking}
+            self._unhit = list_crashes_of_new_services(lacking)
             matrix.stand_ins |= choose_stand_ins([x for x in lacking if x not in matrix.stand_ins])
         self._stakes = self._rank_first_runs(lacking)
 
@@ -86,7 +93,7 @@ class Wants:
         stakes = {}
         for position, series in enumerate(cases):
             kind = series.row_kind, series.prediction.is_ongoing
-            tier = 0
+            tier = -(series in self._unhit)
             if series not in self._matrix.stand_ins:
                 tier = 1 + is_shareable(series) if kind in kinds else 3
                 kinds.add(kind)
@@ -99,6 +106,10 @@ class Wants:
         for series in (each for each in self._first if not each.during):
             yield series, self._want_first_run(series)
         worst = max(simulated, key=lambda series: series.row.known_severity, default=None)
+        if rival := worst and _find_rival(worst, simulated):
+            repeat = self._want_repeat(rival)
+            priority = repeat.priority._replace(need=Need.CONFIRMATION)
+            yield rival, repeat._replace(priority=priority)
         for series in filter(None, (worst, *self._list_quoted())):
             if not series.has_full_rate:
                 yield series, _want(series, Need.CONFIRMATION, 1, _raise_rate(series))
@@ -115,8 +126,9 @@ class Wants:
                 yield series, _want(series, Need.PRECISION, -len(series.runs), WHOLE)
 
     def _want_first_run(self, series: CaseSeries) -> Want:
-        # A stand-in of an update is of another service, and the first pass hits every service.
-        can_wait = series in self._matrix.stand_ins and series.row_kind != "update"
+        # These stand-ins are of other services, and the first pass hits every service.
+        is_of_others = series.row_kind == "update" or series in self._unhit
+        can_wait = series in self._matrix.stand_ins and not is_of_others
         need = Need.DETAIL if can_wait else Need.OUTAGE
         if self._is_large and is_shareable(series):
             extent = choose_shared_extent(series, self._share)
@@ -134,7 +146,7 @@ class Wants:
         else:
             extent = Extent(1.0 if any(x.is_hot_spot for x in doubts) else run.load_share)
         stake = series.row.ranked_failures
-        if any(each.needs_own_run for each in doubts) or series.has_full_rate:
+        if any(each.needs_own_run or each.is_expected for each in doubts) or series.has_full_rate:
             return _want(series, Need.DOUBT, stake, extent)
         return self._want_shared(series, Need.DOUBT, stake, extent)
 
@@ -152,6 +164,20 @@ class Wants:
             is_cheap = repeated_s + series.work_s <= self._matrix.runner.allowances.cheap_step_s
             if is_cheap and len(series.runs) < total:
                 yield series, _want(series, need, -len(series.runs), WHOLE)
+
+
+def _find_rival(worst: CaseSeries, simulated: Sequence[CaseSeries]) -> CaseSeries | None:
+    """Return the row that is most likely worse than the worst known one, for its work.
+
+    It is expected to fill something. A drain takes too long to precede the advice.
+    """
+    rivals = (
+        series
+        for series in simulated
+        if any(each.is_expected for each in series.doubts) and not series.case.drained
+        if not series.has_full_rate and series.row.ranked_failures > worst.row.known_failures
+    )
+    return max(rivals, key=lambda x: x.row.ranked_failures / x.work_s, default=None)
 
 
 def _want(series: CaseSeries, need: Need, stake: float, extent: Extent) -> Want:

@@ -151,13 +151,11 @@ class Purchaser:
         """Publish the best candidate for the user's goal. One for all nodes up does not meet it."""
         if search is not self._for_goals:
             return
-        self._update(verified_rps=None, command=None, alternative=None)
-        if self._verifying and self._verifying[0] is search:
-            self._publish(*self._verifying, "search")
-        elif search.best and search.found and search.found.is_met:
-            self._publish(search, search.best, "search")
-        else:
-            self._publish(search, search.calculate(), "calculated")
+        candidate = self._verifying[1] if self._verifying and self._verifying[0] is search else None
+        candidate = candidate or (search.best if search.found and search.found.is_met else None)
+        self._set_steps(divide_into_steps(search, candidate or search.calculate()))
+        stage = "search" if candidate else "calculated"
+        self._update(stage=stage, verified_rps=None, command=None, alternative=None)
 
     def _accept(self, search: HardwareSearch, stage: PurchaseStage) -> None:
         assert search.best is not None

@@ -51,6 +51,7 @@ class Harm(NamedTuple):
         delay_s: The longest that a successful request took, if the event held requests up.
         slow_periods_ps: The start and end of each time in which responses were far slower.
         own_history: If failures are attributed by their cause, the history with only the event's.
+        may_go_on: Whether a light run has too few requests here to show that the errors have ended.
     """
 
     failed: float = 0.0
@@ -63,6 +64,7 @@ class Harm(NamedTuple):
     own_history: History | None = None
     slow_periods_ps: Sequence[tuple[int, int]] = ()
     rate_per_s: float = 0.0
+    may_go_on: bool = False
 
     @property
     def is_ongoing(self) -> bool:
