@@ -2,7 +2,7 @@
 
 Their harm adds up only if no step leaves anything behind for the next. So a sample is in doubt if
 sessions move on, restart attempts are counted, callers keep an address for longer than half of it,
-or it moves only one task of each service. So is one that leaves dead connections or badly served
+or it moves at most one task of some service. So is one that leaves dead connections or badly served
 clients, and that of an update which fails many requests.
 """
 
@@ -30,6 +30,9 @@ from netsim.scenario.fan_out import get_fan_out
 BATCH_SHARE, MIN_BATCHES = 0.2, 2
 #: A drain moves this many tasks of each service, and visits as many nodes of each group.
 DRAINED_PER_KIND = 4
+#: With many small services, that takes most of the nodes. Beyond this many, it visits only the
+#: second number of each group.
+MAX_DRAINED_NODES, DRAINED_PER_GROUP = 32, 2
 #: A larger sample saves too little.
 MAX_STEP_SHARE = 0.5
 #: A sample lasts this many times as long as a caller keeps an address, to reach a steady state.
@@ -118,9 +121,13 @@ def choose_step_sample(model: Model, case: Case) -> StepSample | None:
     is_counted = any(spec.restart_policy.max_attempts for spec in specs)
     if min_s < math.inf and not (has_sessions or is_counted):
         sample = sample_for(min_s, DRAINED_PER_KIND)
-        if sample.share <= MAX_STEP_SHARE:
+        if sample.share <= MAX_STEP_SHARE and len(sample.nodes) <= MAX_DRAINED_NODES:
             return sample
-    sample = sample_for(0, 1)._replace(is_additive=False)
+    sample = sample_for(0, 1)
+    drained = len(sample.nodes) if sample.share <= MAX_STEP_SHARE else sample.all_steps
+    if not is_update and drained > MAX_DRAINED_NODES:
+        sample = _sample_nodes(model, case, 0, DRAINED_PER_GROUP, has_all_services=False)
+    sample = sample._replace(is_additive=False)
     return sample if sample.share <= MAX_STEP_SHARE else None
 
 
@@ -133,7 +140,9 @@ def _sample_batches(model: Model, name: str, min_s: float) -> StepSample:
     return StepSample(batches, all_batches, tasks=batches * size)
 
 
-def _sample_nodes(model: Model, case: Case, min_nodes: float, per_kind: int) -> StepSample:
+def _sample_nodes(
+    model: Model, case: Case, min_nodes: float, per_kind: int, *, has_all_services: bool = True
+) -> StepSample:
     """Return the first nodes that have some tasks of every service, and are of every group."""
     kinds_by_node = group_by_key((task.node.name, task.endpoint) for task in model.tasks.values())
     nodes = [name for name in case.drained if name in kinds_by_node]
@@ -143,11 +152,12 @@ def _sample_nodes(model: Model, case: Case, min_nodes: float, per_kind: int) -> 
     drained = Counter[str]()
     chosen: list[str] = []
     for name in nodes:
-        is_needed = any(drained[kind] < per_kind for kind in kinds_by_node[name])
+        kinds = kinds_by_node[name][0 if has_all_services else -1 :]
+        is_needed = any(drained[kind] < per_kind for kind in kinds)
         if is_needed or len(chosen) < min_nodes:
             chosen.append(name)
             drained.update(kinds_by_node[name])
-    weights = {kind: total[kind] / drained[kind] for kind in total}
+    weights = {kind: total[kind] / drained[kind] for kind in drained}
     weights |= {name: weights[f"nodes.{model.nodes[name].group}"] for name in nodes}
     for name, spec in model.scenario.replica_sets.items():  # A failover is blamed on the set.
         weights[name] = max(weights.get(member, 1.0) for member in spec.members)

@@ -56,9 +56,10 @@ def choose_load_share(cases: Sequence[CaseSeries], max_work_s: float) -> float:
 def choose_extent(series: CaseSeries, load_share: float, *, is_large: bool = False) -> Extent:
     """Return how much of a case its first run has, given the share of the matrix."""
     step_share = series.step_share
-    # A sample gets more of the load, so that it sees as many failures.
+    # A sample gets more of the load, so that it sees as many failures. A large drain has enough.
     shares = (each for each in LOAD_SHARES if each * step_share <= load_share < 1)
-    light = Extent(max(shares, default=load_share), is_sampled=step_share < 1)
+    share = load_share if is_large and series.case.drained else max(shares, default=load_share)
+    light = Extent(share, is_sampled=step_share < 1)
     ratio = MAX_LARGE_FULL_RATE_COST if is_large else MAX_FULL_RATE_COST
     max_work_s = ratio * estimate_work_s(series, light)
     extents = (WHOLE, light._replace(load_share=1.0), light)

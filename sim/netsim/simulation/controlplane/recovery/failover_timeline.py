@@ -144,6 +144,7 @@ class FailoverTimeline(SwarmComponent):
         views.on_backend_removed.append(self._on_backend_removed)
         self.records: list[FailoverRecord] = []
         self._unrecovered: list[FailoverRecord] = []  # A rollout can have thousands of records.
+        self._last_lacking = dict[FailoverRecord, str | None]()
         self.record_added = self.env.event()
         self._last_vip_holder: int | None = None
 
@@ -328,9 +329,19 @@ class FailoverTimeline(SwarmComponent):
                 record.affected_services
                 and "replaced_s" not in record.milestone_times_s
                 and self.env.now_ps > record.at_ps
-                and all(self.has_all_replicas(record, name) for name in record.affected_services)
+                and self._is_replaced(record)
             ):
                 record.record_milestone("replaced_s", self.env.now_ps)
+
+    def _is_replaced(self, record: FailoverRecord) -> bool:
+        # Every change of a task asks this. The service that was lacking last time usually still is.
+        names = record.affected_services
+        last = self._last_lacking.get(record)
+        if last and last in names and not self.has_all_replicas(record, last):
+            return False
+        lacking = next((x for x in names if not self.has_all_replicas(record, x)), None)
+        self._last_lacking[record] = lacking
+        return lacking is None
 
     def has_all_replicas(self, record: FailoverRecord, service_name: str) -> bool:
         """Return whether a service has its desired replicas again after a fault or operation.
@@ -356,9 +367,10 @@ class FailoverTimeline(SwarmComponent):
             return (
                 count == service.replicas if record.verb == "scale" else count >= service.replicas
             )
+        if any(task.service == service_name and task.is_runnable for task in ended):
+            return False
         wanted = self.store.find_eligible_nodes(service) - lost_nodes
-        is_ending = any(task.is_runnable and task.service == service_name for task in ended)
-        return not is_ending and wanted <= {task.slot for task in running}
+        return wanted <= {task.slot for task in running}
 
     def update_recovery_milestones(self, has_converged: Callable[[], bool]) -> None:
         """Record the `recovered_s` milestone of each fault or operation that is now overcome.
