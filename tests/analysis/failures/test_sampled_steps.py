@@ -53,6 +53,18 @@ def test_sample_has_a_fifth_of_the_batches_and_some_nodes_of_each_kind() -> None
     assert (drain.weights["proxy"], drain.weights["app"]) == (1, 4)
 
 
+def test_drain_of_many_small_services_visits_a_few_nodes_and_any_that_one_cannot_leave() -> None:
+    tenants = "".join(f"  tenant{number}: {{}}\n" for number in range(60))
+    pinned = "  ledger: {placement: {constraints: [node.hostname == app-37]}}\n"
+    text = SWARM.replace("count: 16", "count: 40").replace("load: {", f"{tenants}{pinned}load: {{")
+    model = build_model(loads(text))
+
+    (sample,) = (choose_step_sample(model, case) for case in list_drains(model))
+
+    assert (sample.steps, sample.all_steps, sample.is_additive) == (3, 41, False)
+    assert {"edge-1", "app-37"} < set(sample.nodes)
+
+
 @pytest.mark.parametrize(
     "values",
     [

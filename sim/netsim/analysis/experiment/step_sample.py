@@ -19,6 +19,7 @@ from netsim.analysis.experiment.light_load import scale_jobs
 from netsim.analysis.experiment.maintenance import estimate_batch_s, estimate_replacement_s
 from netsim.core.grouping import group_by_key
 from netsim.network.model.entities import Model
+from netsim.network.model.rescheduling import can_change_node
 from netsim.results.impact.harm import Harm
 from netsim.results.impact.outcome import ClientImpact
 from netsim.results.records.accounts import WORK_KINDS
@@ -151,14 +152,25 @@ def _sample_nodes(
     total = Counter(kind for name in nodes for kind in kinds_by_node[name])
     drained = Counter[str]()
     chosen: list[str] = []
-    for name in nodes:
+    for name in nodes if has_all_services else _rank_by_outage(model, nodes):
         kinds = kinds_by_node[name][0 if has_all_services else -1 :]
         is_needed = any(drained[kind] < per_kind for kind in kinds)
         if is_needed or len(chosen) < min_nodes:
             chosen.append(name)
             drained.update(kinds_by_node[name])
+    chosen.sort(key=nodes.index)
     weights = {kind: total[kind] / drained[kind] for kind in drained}
     weights |= {name: weights[f"nodes.{model.nodes[name].group}"] for name in nodes}
     for name, spec in model.scenario.replica_sets.items():  # A failover is blamed on the set.
         weights[name] = max(weights.get(member, 1.0) for member in spec.members)
     return StepSample(len(chosen), len(nodes), nodes=tuple(chosen), weights=weights)
+
+
+def _rank_by_outage(model: Model, nodes: Sequence[str]) -> list[str]:
+    """Put the nodes first that a service cannot leave, and then those with its only task."""
+    pinned, alone = Counter[str](), Counter[str]()
+    for name, tasks in model.services.items():
+        if len(tasks) == 1:
+            alone[tasks[0].node.name] += 1
+            pinned[tasks[0].node.name] += not can_change_node(model, name)
+    return sorted(nodes, key=lambda name: (-pinned[name], -alone[name]))
