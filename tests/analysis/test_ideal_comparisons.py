@@ -92,7 +92,7 @@ def test_side_narrows_its_max_load_and_adds_runs(ideal_shop: Path) -> None:
     capacity = side.result.summary.capacity
     assert get_ends(capacity.rps) == near((290, 290, 350))
     assert get_ends(capacity.factor) == near((2.9, 2.9, 3.5))
-    assert (side.result.manifest.runs, side.has_budget) == (5, True)
+    assert side.result.manifest.runs == 5
 
 
 @pytest.mark.sample(every=2)

@@ -76,7 +76,7 @@ def test_ctrl_c_keeps_the_capacity_that_was_already_shown() -> None:
     result = netsim.run(loads(SMALL), runs=2, effort="quick", progress=progress)
 
     assert not result.summary.capacity.is_confirmed
-    assert {"step": "figures"} in [warning.params for warning in result.warnings]
+    assert {"step": "capacity_range"} in [warning.params for warning in result.warnings]
     assert {row.method for row in result.summary.failure_matrix} <= {"screened"}
 
 
@@ -126,12 +126,12 @@ def test_time_limit_ends_the_answer_with_what_is_known(*, is_verdict_known: bool
     def simulate(store: RunStore, order: Order, *args: object) -> object:
         if order.run_index == 2 and not is_verdict_known:
             pass_the_limit(None)
-        return fetch_run(store, order, *args)
+        return start_run(store, order, *args)
 
-    fetch_run = RunStore.fetch_run
+    start_run = RunStore._simulate
     with (
         mock.patch("netsim.analysis.run.time", clock),
-        mock.patch.object(RunStore, "fetch_run", simulate),
+        mock.patch.object(RunStore, "_simulate", simulate),
     ):
         result = netsim.run(
             loads(SMALL),

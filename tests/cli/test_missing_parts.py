@@ -17,6 +17,7 @@ from netsim.analysis import run as analysis
 from netsim.analysis.answer.max_load import MAX_LOAD
 from netsim.analysis.answer.step import Step
 from netsim.analysis.answer.thresholds import THRESHOLDS
+from netsim.analysis.experiment.needs import Need
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.fix.fixer import Fixer
 from netsim.core.errors import EngineError, WorkerDiedError
@@ -52,7 +53,7 @@ def broken_limit(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def make_step(name: str, run: Callable[..., object]) -> Step:
-    return replace(MAX_LOAD, name=name, is_needed=lambda _: True, run=run)
+    return replace(MAX_LOAD, name=name, need=Need.VERDICT, is_needed=lambda _: True, run=run)
 
 
 def set_later_steps(monkeypatch: pytest.MonkeyPatch, *steps: Step) -> None:
@@ -82,9 +83,8 @@ def test_later_steps_go_on_and_the_verdict_stays(
 
 
 @pytest.mark.slow
-def test_error_in_an_estimate_ends_only_its_step(monkeypatch: pytest.MonkeyPatch) -> None:
-    estimate = Mock(side_effect=KeyError)
-    step = replace(make_step("cure", Mock()), estimate_work_s=estimate, always_starts=False)
+def test_error_in_the_test_of_a_step_ends_only_that(monkeypatch: pytest.MonkeyPatch) -> None:
+    step = replace(make_step("cure", Mock()), is_needed=Mock(side_effect=KeyError))
     set_later_steps(monkeypatch, step)
 
     (part,) = netsim.run("tiny.yaml", runs=2).summary.missing_parts

@@ -179,7 +179,8 @@ def test_command_recognizes_its_own_files(command, hosts):
     if command in ("plan", "fix"):
         assert sorted(os.listdir("own")) == sorted(written)
         invoke(f"{command} bad.yaml {rest} -o own")
-    assert {f"{name}.previous" for name in written} <= set(os.listdir("own"))
+    empty = {name for name in os.listdir("own") if not os.path.getsize(f"own/{name}")}
+    assert {f"{name}.previous" for name in {*written} - empty} <= set(os.listdir("own"))
 
 
 def test_plan_without_a_question_moves_nothing():

@@ -218,7 +218,8 @@ class OpenRun:
             steps_left = agenda.list_open_steps()
             if self._is_time_up() and not is_interrupted():
                 return self._build_timed_out(steps_left)
-            return self.build_incomplete(*steps_left[:1] or [FIGURES])
+            lacking = (step for step in steps_left if not answer.verdict or step.is_needed(answer))
+            return self.build_incomplete(next(lacking, FIGURES))
         tracker.finish()
         return self.build()
 

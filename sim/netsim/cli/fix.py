@@ -49,6 +49,7 @@ def fix_scenario(
             "--max-time DURATION",
             "End after this time, such as 2m, with the unverified patch so far. "
             "--write then changes nothing.",
+            options.SIMULATION_HELP_HEADING,
         ),
     ] = None,
     seed: options.SeedOption = None,

@@ -16,6 +16,7 @@ from netsim.analysis.failures.extent import list_unrelated_workloads
 from netsim.analysis.failures.matrix import FailureMatrix
 from netsim.analysis.failures.series import CaseSeries
 from netsim.analysis.failures.validity import list_doubts
+from netsim.analysis.failures.wants import Wants
 from netsim.analysis.inputs.loading import loads
 from netsim.results.schema.outcome import Outcome
 
@@ -128,13 +129,12 @@ def test_no_rows_if_the_own_runs_collapse_and_the_single_run_at_the_peak_does_no
     assert not FailureMatrix(runner, base, collapsed).series
 
 
-def test_light_update_of_an_unused_agent_takes_one_batch() -> None:
+def test_update_of_an_unused_agent_wants_no_run() -> None:
     matrix = screen(SWARM.replace("load:", "  agent: {mode: global}\nload:"))
 
-    light, full = (simulate(matrix, "update agent", share).row for share in (0.25, 1))
+    wants = Wants(matrix)
 
-    assert (light.result, light.failed.value) == (full.result, 0)
-    assert light.observed_s < full.observed_s / 3
+    assert [x.case.label for x in matrix.series if not wants.get(x)] == ["update agent"]
 
 
 def test_similar_nodes_share_a_row_unless_one_has_a_whole_service() -> None:

@@ -367,19 +367,18 @@ def change_cores(
     """Return the change that gives each node of a group `new` CPUs."""
     step = message("change.cores", group=group, old=scenario.nodes[group].cores, new=new)
     change = ScenarioChange.from_keys_and_value([("nodes", group, "cores")], new, step, note=note)
-    return _remove_own_price(scenario, group, change, "change.price_unknown")
+    return _remove_own_price(scenario, group, change, message("change.price_unknown", group=group))
 
 
 def _remove_own_price(
-    scenario: Scenario, group: str, change: ScenarioChange, note_code: str
+    scenario: Scenario, group: str, change: ScenarioChange, note: Message
 ) -> ScenarioChange:
     """A file must not keep the price of the smaller nodes, and the user must be told."""
     price = "nodes", group, "price"
     if not scenario.get_input_at(price):
         return change
     overrides = {**change.cli_overrides, format_key_path(price): "null"}
-    notes = (*change.notes, message(note_code, group=group))
-    return change._replace(cli_overrides=overrides, notes=notes)
+    return change._replace(cli_overrides=overrides, notes=(*change.notes, note))
 
 
 def count_additions(change: ScenarioChange) -> int:
@@ -483,7 +482,9 @@ def propose_larger_machine(scenario: Scenario, group: str, cores: int) -> Iterat
                 {format_key_path(("nodes", group, "machine")): name},
                 (step,),
             )
-            yield _remove_own_price(scenario, group, change, "change.list_price")
+            yield _remove_own_price(
+                scenario, group, change, message("change.list_price", group=group)
+            )
 
 
 def keep_managers_odd(scenario: Scenario, group: str, count: int) -> int:
