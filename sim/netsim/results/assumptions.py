@@ -17,6 +17,7 @@ from netsim.results.docker_releases import list_docker_release_assumptions
 from netsim.scenario.engine_versions import get_engine_behavior_value
 from netsim.scenario.fan_out import compute_call_depth_limit
 from netsim.scenario.instance_types import load_machine_catalog
+from netsim.scenario.schema.connection import ConnectionPolicy
 from netsim.scenario.schema.external import NatGatewaySpec
 from netsim.scenario.schema.ingress import LoadBalancerSpec
 from netsim.scenario.schema.root import Scenario
@@ -55,7 +56,7 @@ def list_assumptions(model: Model, engine: str) -> Iterator[Message]:
 def _describe_imported_clients(scenario: Scenario) -> Iterator[Message]:
     """Yield the client settings of an imported scenario, which no stack file specifies."""
     clients = group_by_key(
-        ((load.connection.max_kept_connections, load.connection.new_share, load.timeout), name)
+        ((_get_pool_size(load.connection), load.connection.new_share, load.timeout), name)
         for name, load in scenario.load.items()
         if scenario.assumptions and load.bulk is None and load.datagram is None
     )
@@ -64,6 +65,10 @@ def _describe_imported_clients(scenario: Scenario) -> Iterator[Message]:
         yield message(
             "modeling.client", workloads=names, pool=pool, new_share=new_share, timeout_s=timeout_s
         )
+
+
+def _get_pool_size(connection: ConnectionPolicy) -> int:
+    return connection.pool or connection.max_kept_connections
 
 
 def describe_fabric(model: Model) -> Message:

@@ -145,7 +145,9 @@ def _convert_override_values_to_yaml(
 
 def parse_load_option(text: str) -> tuple[float, float | None] | None:
     """Parse `3x` to `(3, None)` and `120/s` to `(1, 120)`. Zero or any other text gives None."""
-    if factor := re.fullmatch(r"([0-9]{1,6}(?:\.[0-9]{1,30})?)\s*x?", text.strip()):
+    if factor := re.fullmatch(
+        r"([0-9]{1,6}(?:\.[0-9]{1,30})?)\s*[x\N{MULTIPLICATION SIGN}]?", text.strip()
+    ):
         return (float(factor[1]), None) if float(factor[1]) else None
     with suppress(UnitError):
         # Reports write a load as "120 req/s".

@@ -42,6 +42,19 @@ def test_outages_without_recovery_last_until_the_repair() -> None:
 
 
 @pytest.mark.full
+def test_pinned_service_is_down_for_as_long_as_its_node_is_drained() -> None:
+    given, assumed = (
+        run_shop(PINNED_DB | {"availability": f"{{drain: {rate}}}"}, failure_matrix=True)
+        for rate in ("{every: 30d, mttr: 10m}", "{every: 30d}")
+    )
+
+    (drain,) = given.summary.availability["users"].events
+    assert drain.downtime_s == pytest.approx(600)
+    assert given.summary.availability["users"].caveat is None
+    assert assumed.summary.availability["users"].caveat.code == "matrix.drain_wait"
+
+
+@pytest.mark.full
 @pytest.mark.parametrize(
     "call",
     ["timeout: 10s, retries: {max: 3}", "timeout: 60s, share: 20%"],

@@ -166,3 +166,40 @@ def test_check_that_was_off_is_turned_on_and_named(check: str, tmp_path: Path) -
 
     assert (edits.manual_keys, edits.checks_without_command) == ([], ["web"])
     assert netsim.load(file).services["web"].enabled_healthcheck.interval == 5 * 10**12
+
+
+@pytest.mark.parametrize(
+    "check", ["{test: curl -f localhost/up}", "\n      test: [CMD, curl, -f, localhost/up]"]
+)
+def test_check_that_is_turned_off_keeps_its_command_as_a_comment(
+    check: str, tmp_path: Path
+) -> None:
+    file = tmp_path / "stack.yml"
+    file.write_text(f"services:\n  web:\n    image: a:1\n    healthcheck: {check}\n")
+
+    save(file, Overrides({"services.web.healthcheck.disable": "true"}))
+
+    assert netsim.load(file).services["web"].enabled_healthcheck is None
+    (line,) = (each for each in file.read_text().splitlines() if "localhost/up" in each)
+    assert line.lstrip().startswith("# test: ")
+
+
+def test_key_that_only_the_scenario_has_is_edited_there(tmp_path: Path) -> None:
+    (tmp_path / "stack.yml").write_text("services:\n  web: {image: 'a:1'}\n")
+    file = tmp_path / "shop.yaml"
+    file.write_text(
+        "netsim: 1\nstack: stack.yml\nnodes: {node: {role: manager}}\n"
+        "services:\n  web: {work: {cpu: 20ms}}\n"
+    )
+
+    save(file, Overrides({"services.web.work.cpu": "5ms"}))
+
+    assert netsim.load(file).services["web"].work.cpu.mean == 5 * 10**9
+
+
+def test_load_factor_can_be_typed_as_the_page_shows_it(file: Path) -> None:
+    shown, plain = (
+        ask(file, {"typed": {"load": x}})[1] for x in ("2\N{MULTIPLICATION SIGN}", "2x")
+    )
+
+    assert shown == plain != Overrides()

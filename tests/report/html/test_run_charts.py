@@ -113,6 +113,16 @@ def test_chart_labels_are_escaped_for_plotly_but_not_in_the_csv() -> None:
     assert list(charts.list_data_points(figure)) == [["<i>", 1.0, "<b>"]]
 
 
+def test_csv_columns_are_named_after_the_axes_and_have_units() -> None:
+    bars = charts.build_bar_chart({"a": {"b": 1.0}}, "share")
+    lines = charts.create_figure(
+        xaxis=charts.build_axis("s", "Time"), yaxis=charts.build_axis("s", "Latency", [1, 99])
+    )
+
+    assert charts.name_data_columns(bars) == ["series", "value (share)", "name"]
+    assert charts.name_data_columns(lines) == ["series", "Time (s)", "Latency (s)"]
+
+
 def test_every_latency_component_has_a_label() -> None:
     unchanged = {
         name for name in LATENCY_COMPONENTS if get_layer_style(find_layer(name))[0] == name

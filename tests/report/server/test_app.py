@@ -127,7 +127,6 @@ def test_saving_the_stack_changes_the_revision_and_shows_its_error(
     revision = client.get("/revision").text
 
     stack.write_text("services: [")
-    os.utime(stack, ns=(0, int(revision) + 10**9))
     page = BeautifulSoup(client.get("/").text, "html.parser")
 
     assert client.get("/revision").text != revision
@@ -144,3 +143,14 @@ def test_repeated_questions_keep_no_runs_or_models(client: TestClient) -> None:
         counts.append(count_large_objects())
 
     assert counts[-1] <= counts[1]
+
+
+def test_older_copy_of_a_file_changes_the_revision(client: TestClient, scenario_file: Path) -> None:
+    stack = scenario_file.with_name("stack.yml")
+    os.utime(stack, (2000, 2000))
+    client.get("/")
+    before = client.get("/revision").text
+
+    os.utime(stack, (1000, 1000))
+
+    assert client.get("/revision").text != before

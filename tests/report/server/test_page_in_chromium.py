@@ -279,3 +279,16 @@ def test_recommendation_is_applied_with_a_click_and_can_be_undone(page: Page) ->
     page.get_by_role("button", name="Undo").click()
     expect(page.get_by_label("Replicas of web")).to_have_value("1", timeout=60_000)
     expect(page.get_by_label("Workers of web")).to_have_value("1")
+
+
+@pytest.mark.full
+def test_question_that_another_tab_has_stopped_can_be_asked_again(page: Page) -> None:
+    page.route("**/answer", lambda route: route.fulfill(body=""), times=1)
+
+    page.get_by_label("Replicas of web").fill("2")
+
+    wait_for_stage(page, "stopped")
+    expect(page.locator(".workbench.stale")).to_be_visible()
+    page.get_by_role("button", name="Simulate again").click()
+    wait_for_stage(page, "final")
+    expect(page.locator(".workbench.stale, #again:visible")).to_have_count(0)

@@ -49,8 +49,12 @@ class Patcher:
         overrides: The overrides that it was loaded with. Default: those that it has recorded.
     """
 
-    def __init__(self, scenario: Scenario, overrides: Overrides | None = None) -> None:
+    def __init__(
+        self, scenario: Scenario, overrides: Overrides | None = None, *, must_deploy: bool = True
+    ) -> None:
         assert scenario.source is not None
+        #: Whether a change to a stack's service is manual unless a stack file gets it.
+        self._must_deploy = must_deploy
         self._original = scenario
         self._source = scenario.source
         self._overrides = overrides or scenario.overrides
@@ -125,7 +129,7 @@ class Patcher:
             path = paths.get(name) or parse_key_path(name)
             is_in_stack = bool(editor and editor.defines(path))
             if editor and is_in_stack:
-                needs_stack_edit = True
+                needs_stack_edit = self._must_deploy
                 self._edit_stack(editor, change, path, text)
             self._edit_scenario(texts, path, text, only_existing=is_in_stack)
         # A value that only the scenario has describes the application, and deploys nothing.

@@ -140,7 +140,7 @@ def edit_files(files: InputFiles, original: Scenario, overrides: Overrides) -> E
     changes = convert_overrides_to_changes(changed, overrides.set)
     if rates:  # Each change costs a reload, and a part of the load would be wrong.
         changes.append(join_changes(convert_overrides_to_changes(changed, rates)))
-    patcher = Patcher(original)
+    patcher = Patcher(original, must_deploy=False)
     without_command = []
     for name in original.services:
         path = f"services.{name}.healthcheck"

@@ -342,9 +342,21 @@ class StackEditor:
     ) -> None:
         """Turn a health check on or off. Docker refuses `disable` together with a `test`."""
         path = (*root, "healthcheck")
+        _, test = self._find(stack, (*path, "test"))
         self._set(stack, (*path, "disable"), "false" if is_on else "true")
         if not is_on or service.health_test[:1] == ("NONE",):
             self._remove(stack, (*path, "test"), kept_length=len(path))
+        if test and not is_on:  # The user needs the command to turn the check on again.
+            self._comment_above(stack, (*path, "disable"), f"test: {json.dumps(test.to_data())}")
+
+    def _comment_above(self, stack: Stack, path: KeyPath, comment: str) -> None:
+        file, node = self._find(stack, path)
+        assert node is not None
+        text = self.texts[file]
+        start = text.rfind("\n", 0, node.start) + 1
+        indent = " " * (len(text[start:]) - len(text[start:].lstrip(" ")))
+        newline = "\r\n" if "\r\n" in text else "\n"
+        self.texts[file] = f"{text[:start]}{indent}# {comment}{newline}{text[start:]}"
 
     def _remove_other_constraints(self, stack: Stack, path: KeyPath, kept: tuple[str, ...]) -> None:
         """Delete the placement constraints that are not in `kept` and use no variable."""

@@ -294,12 +294,25 @@ def _shorten_label(label: str) -> str:
     return escape_label(shorten_name(label, _MAX_LABEL_LENGTH))
 
 
+def name_data_columns(figure: Figure) -> list[str]:
+    """Return the header for `list_data_points`: the title of each axis, with its unit."""
+    names = ["series"]
+    for axis in (figure.layout.xaxis, figure.layout.yaxis):
+        title = html.unescape(axis.title.text or "").removesuffix("log scale")
+        title = title.removesuffix(" (log scale)") or (
+            "name" if axis.type == "category" else "value"
+        )
+        unit = "share" if "%" in (axis.tickformat or "") else axis.ticksuffix
+        names.append(f"{title} ({unit})" if unit else title)
+    return names
+
+
 def list_data_points(figure: Figure) -> Iterator[Sequence[object]]:
     """Yield a (series, x, y) row for each point of a line, scatter or bar chart."""
     axes = figure.layout.xaxis, figure.layout.yaxis
     # On an axis of names, a point has only the position of its name.
     x_names, y_names = (
-        {n: name.replace("<br>", " ") for n, name in enumerate(axis.ticktext or ())}
+        dict(enumerate(axis.ticktext or ()))
         if axis.tickvals and axis.tickvals == tuple(range(len(axis.tickvals)))
         else {}
         for axis in axes
@@ -308,6 +321,6 @@ def list_data_points(figure: Figure) -> Iterator[Sequence[object]]:
         for x, y in zip(trace.x, trace.y, strict=True):
             point = x_names.get(x, x), y_names.get(y, y)
             yield [
-                html.unescape(cell) if isinstance(cell, str) else cell
+                html.unescape(cell.replace("<br>", " ")) if isinstance(cell, str) else cell
                 for cell in (trace.name, *point)
             ]

@@ -48,6 +48,7 @@ def build_limits_chart(limits: Sequence[ResourceLimit]) -> Figure:
         100 + 36 * max(3, len(shown)),
         xaxis={
             "type": "log",
+            "title": {"text": "Multiple of the current load"},
             "range": [math.log10(low), math.log10(max(factors))],
             "tickvals": ticks,
             "ticktext": [f"{x:g}x" for x in ticks],

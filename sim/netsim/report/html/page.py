@@ -14,13 +14,18 @@ from markupsafe import Markup
 from netsim.core.prices import format_money
 from netsim.network.model.resource_labels import label_busiest
 from netsim.report import messages
-from netsim.report.html.charts import create_figure, list_data_points, shorten_name
+from netsim.report.html.charts import (
+    create_figure,
+    list_data_points,
+    name_data_columns,
+    shorten_name,
+)
 from netsim.report.html.network_layers import get_layer_style
 from netsim.report.html.run_charts import get_error_label
 from netsim.report.html.timeline import lay_out_timeline
 from netsim.report.html.utilization import LABEL_BY_GAUGE, format_resource_label, format_utilization
 from netsim.report.presentation.phrases import upper_first
-from netsim.report.presentation.view import Detail
+from netsim.report.presentation.view import Detail, FailureMatrixRow
 from netsim.report.template_cache import open_template_cache
 from netsim.report.text.run_sections import drop_repeats
 from netsim.report.text.workloads import iter_workload_notes
@@ -72,6 +77,23 @@ def encode_csv_uri(rows: Iterable[Sequence[object]], columns: Sequence[str]) -> 
     return f"data:text/csv;base64,{base64.b64encode(text.encode()).decode()}"
 
 
+def _encode_matrix_csv_uri(rows: Iterable[FailureMatrixRow]) -> str:
+    """Return the failure matrix as the page shows it, with the numbers behind its first figure."""
+    columns = ("event", "error_duration", "error_duration_s", "failed_in_30_min", "result", "cause")
+    cells = (
+        (
+            row.label,
+            row.errors_for.value,
+            None if row.impact.is_ongoing else row.impact.errors_for_s.value,
+            row.failed_requests.value,
+            row.result,
+            row.cause,
+        )
+        for row in rows
+    )
+    return encode_csv_uri(cells, columns)
+
+
 @cache
 def _load_plotly_script() -> Markup:
     from plotly.offline import get_plotlyjs
@@ -108,6 +130,8 @@ def _create_environment() -> jinja2.Environment:
         csv_uri=encode_csv_uri,
         shorten=shorten_name,
         data_points=list_data_points,
+        data_columns=name_data_columns,
+        matrix_csv_uri=_encode_matrix_csv_uri,
         drop_repeats=drop_repeats,
     )
     environment.tests["detail"] = lambda sentence: isinstance(sentence, Detail)

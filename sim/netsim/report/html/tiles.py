@@ -51,12 +51,14 @@ class StatTile(NamedTuple):
     """A box at the top of the HTML report that shows one important number.
 
     `tone` selects the color of the value. It is a threshold status such as "pass", or a `Tone`.
+    `link` has the text and the target of a link to more on the same page.
     """
 
     label: str
     value: str
     detail: str = ""
     tone: str = ""
+    link: tuple[str, str] | None = None
 
 
 def list_known_tiles(result: ResultData, view: RunView) -> list[StatTile]:
@@ -123,7 +125,8 @@ def list_run_tiles(
         check = find_absolute_threshold_for_metric(result, f"{each.workload}.availability")
         label = f"Availability ({each.workload})" if len(view.availability) > 1 else "Availability"
         detail = f"{each.downtime} of downtime per month" if each.is_known else "rows lack a run"
-        yield StatTile(label, each.value, detail, check.status if check else "")
+        link = ("What causes it", "#availability") if each.is_known else None
+        yield StatTile(label, each.value, detail, check.status if check else "", link)
     if result.price:
         cost = format_monthly_cost(*result.price)
         nodes = format_count(len(result.node_metrics), "node")
@@ -202,6 +205,8 @@ def _build_event_tile(result: ResultData, events: EventsView) -> StatTile:
     value = worst.result if is_bad else f"{worst.errors_for} of errors"
     is_plural = worst.failed_requests not in ("1", "under 1")
     detail = f"{worst.failed_requests} failed request{'s' * is_plural}"
+    if result.summary.is_load_assumed:
+        detail += f" at an assumed {format_rps(result.summary.load_rps)}"
     return StatTile(label, value, detail, "bad" if is_bad else "warning")
 
 

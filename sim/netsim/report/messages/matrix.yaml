@@ -9,6 +9,9 @@ screened: the case was only screened
 screened_outage: requests would keep failing ({{ target }}, {{ method }})
 limit_in_range: the limit is within that range; use more runs
 endless_wait: calls to {{ target }} wait for minutes or forever, so a long hang may use up all workers; shorten their timeout
+drain_wait: >-
+  {{ services | listed(limit=3) }} must wait for a drained node, and its {{ downtime_s | duration }} of downtime
+  are only an example; set availability.drain.mttr to the time that a node stays drained
 untested: too few requests arrive to test the event ({{ target }})
 no_figure: '{{ count | plural("class", "classes") }} of events did not fit the budget; --failure-matrix simulates all'
 only_screened: >-

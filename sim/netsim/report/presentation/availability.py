@@ -77,6 +77,7 @@ def _describe(result: ResultData, name: str, found: Availability) -> Availabilit
             if share
         ],
         is_known,
+        format_seconds(budget * S_PER_MONTH) if budget else "",
     )
 
 

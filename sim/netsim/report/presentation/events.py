@@ -8,6 +8,7 @@ from netsim.core.formatting import (
     format_count,
     format_duration,
     format_number,
+    format_rps,
     join_with_conjunction,
 )
 from netsim.report.messages import render
@@ -189,6 +190,8 @@ def describe_events(result: ResultData) -> EventsView | None:
     notes += map(render, list_bugs_fixed_in_later_releases(result.setup.docker))
     runs = result.manifest.runs
     scope = f"mean of {runs} runs" if runs > 1 else "1 run"
+    if result.summary.is_load_assumed and result.workload_metrics:
+        scope += f", at an assumed load of {format_rps(result.summary.load_rps)}"
     rows = [_describe_event(result, event) for event in events]
     return EventsView(
         scope,

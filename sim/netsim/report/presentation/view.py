@@ -184,7 +184,8 @@ class AvailabilityView(NamedTuple):
     """The availability of a workload, and what uses up its error budget.
 
     Without a threshold, the budget is the downtime that there is. `budget` says which applies.
-    `is_known` is false if too few rows have a run for a bound below 100%.
+    `is_known` is false if too few rows have a run for a bound below 100%. `budget_size` is the
+    downtime per month that a threshold allows.
     """
 
     workload: str
@@ -194,6 +195,7 @@ class AvailabilityView(NamedTuple):
     budget: str
     rows: list[BudgetRow]
     is_known: bool = True
+    budget_size: str = ""
 
 
 class SizingRow(NamedTuple):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gc
+import hashlib
 import os
 import threading
 from collections.abc import Callable
@@ -106,11 +107,13 @@ class WhatIfSession:
 
     def read_file_change_token(self) -> str:
         """Return a text that changes whenever the file, or a file that it names, is saved."""
-        times_ns = []
-        for file in self._watched_files:
+        states = []
+        for file in sorted(self._watched_files):
             with suppress(OSError):
-                times_ns.append(os.stat(file).st_mtime_ns)
-        return str(max(times_ns, default=0))
+                status = os.stat(file)
+                # A copy can be older than the file that it replaces.
+                states.append((status.st_mtime_ns, status.st_size))
+        return hashlib.blake2b(repr(states).encode(), digest_size=8).hexdigest()
 
     def render_page(self) -> str:
         """Return the page with its controls, or with the problems of the file if it is invalid."""

@@ -31,7 +31,8 @@ class OperationRate(SchemaModel):
     mttr: PositiveDurationPs | None = declare_key(
         Effect.NONE,
         default=None,
-        description="Time until someone repairs an outage that it leaves. Default: `every`.",
+        description="Time until someone repairs an outage that it leaves. Default: `every`. For a "
+        "drain, it is also the time that a service which cannot move waits for its node.",
     )
 
     expected_description = "a rate such as {every: 7d}"

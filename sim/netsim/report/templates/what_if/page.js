@@ -12,6 +12,7 @@ const STATUS_BY_STAGE = {
   partial: "Refining…",
   final: "Finished. These figures equal those of netsim run.",
   error: "Correct the marked settings. The figures are those of the last valid ones.",
+  invalid: "The figures are those of the last valid settings.",
   stopped: "The simulation was stopped before it finished, by another tab or by its time limit.",
   offline: "The server does not answer. Start netsim serve again.",
 };
@@ -26,9 +27,13 @@ const listFields = () => $$("[name]", form);
 const getOriginal = (field) => field.defaultValue ?? $$("option[selected]", field)[0].value;
 
 function setStage(stage) {
+  // Without a part of the new answer, the figures are still those of the question before.
+  const isUnanswered = stage === "stopped" && document.body.dataset.stage === "asking";
+  const hasNoMarks = stage === "error" && !$(".field-error");
   document.body.dataset.stage = stage;
-  $("#status").textContent = STATUS_BY_STAGE[stage];
-  $(".workbench").classList.toggle("stale", ["asking", "error", "offline"].includes(stage));
+  $("#status").textContent = STATUS_BY_STAGE[hasNoMarks ? "invalid" : stage];
+  $("#again").hidden = stage !== "stopped";
+  $(".workbench").classList.toggle("stale", isUnanswered || ["asking", "error", "offline"].includes(stage));
 }
 
 // `texts` has the values that differ from the file, including those that follow from another change.
@@ -108,8 +113,8 @@ function show({ stage, html = {}, errors, texts, load_factor, state: kept }) {
   for (const [id, part] of Object.entries(html)) document.getElementById(id).innerHTML = part;
   if (focusedId) document.getElementById(focusedId)?.focus({ preventScroll: true });
   if (html.map && selectedKey) showSelection();
-  if (stage) setStage(stage);
   if (errors || texts) showErrors(errors ?? {});
+  if (stage) setStage(stage);
   if (texts) showFields(texts);
   if (load_factor) showLoadFactor(load_factor);
   if (stage === "error") $("#sizing").replaceChildren();
