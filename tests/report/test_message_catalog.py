@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import re
 from pathlib import Path
 
 import pytest
@@ -13,6 +14,7 @@ from netsim.analysis.recommend.catalog import load_change_catalog
 from netsim.core.cause import load_cause_kinds
 from netsim.core.messages import message
 from netsim.report.messages import create_environment, load_catalog, render
+from tests.helpers import REPO_ROOT
 
 PACKAGE = Path(netsim.__file__).parent
 GROUPS = sorted(path.stem for path in (PACKAGE / "report" / "messages").glob("*.yaml"))
@@ -63,6 +65,8 @@ def test_every_template_is_used(calls, variables) -> None:
     used |= {code for kind in load_change_catalog().values() for code in kind.side_effects}
     used |= {code for code, kind in load_change_catalog().items() if kind.scope}
     used |= {kind.reason for kind in load_cause_kinds().values()}
+    proxies = (REPO_ROOT / "sim/netsim/data/proxies").glob("*.yaml")
+    used |= {code for x in proxies for code in re.findall(r"note: (\S+)", x.read_text("utf-8"))}
 
     # Stored plans have these, and must still be shown.
     used |= {"analysis.not_monotone", "analysis.two_managers", "analysis.undecided_machines"}

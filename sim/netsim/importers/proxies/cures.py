@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
+from netsim.core.errors import NetsimError
 from netsim.core.time_units import PS_PER_MS, PS_PER_S
 from netsim.importers.proxies.rules import load_table
 from netsim.scenario.programs import (
@@ -19,7 +20,7 @@ from netsim.scenario.schema.work import CallSpec
 PROGRAMS_WITH_CURES = ("traefik", "nginx", "haproxy", "caddy")
 
 
-class ProxyEditError(ValueError):
+class ProxyEditError(NetsimError):
     """A configuration has no place for a line, or one that cannot be changed safely."""
 
 
