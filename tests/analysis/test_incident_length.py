@@ -163,7 +163,7 @@ load:
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("seed", range(30))
+@pytest.mark.parametrize("seed", [*range(30), 37, 53])
 def test_outcome_and_count_depend_on_neither_the_length_nor_the_start(seed):
     scenario, event = draw_incident(seed)
 

@@ -67,6 +67,11 @@ def _choose_start_s(scenario: Scenario, texts: Sequence[str]) -> int:
     If any event has a time of its own, the user has counted on the usual one for the others.
     """
     has_time = any(get_verb(pair) == "at" for text in texts for pair in _split_pairs(text))
+    return DEFAULT_START_S + (0 if has_time else estimate_long_request_s(scenario))
+
+
+def estimate_long_request_s(scenario: Scenario) -> int:
+    """Return the time of the longest requests, or 0 if the usual margins of a run cover it."""
     times_ps = (
         estimate_response_ps(scenario, ("load", name), _SLOW_REQUEST_DEVIATIONS)
         + estimate_transfer_ps(scenario, name)
@@ -74,8 +79,7 @@ def _choose_start_s(scenario: Scenario, texts: Sequence[str]) -> int:
         if load.bulk is None
     )
     longest_s = math.ceil(max(times_ps, default=0) / PS_PER_S)
-    is_early_enough = has_time or longest_s <= DEFAULT_START_S
-    return DEFAULT_START_S if is_early_enough else DEFAULT_START_S + longest_s
+    return longest_s if longest_s > DEFAULT_START_S else 0
 
 
 def list_incident_events(scenario: Scenario) -> list[FaultSpec | OperationSpec]:

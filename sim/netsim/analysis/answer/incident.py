@@ -34,7 +34,12 @@ from netsim.network.drivers.validation import NetworkDriverValidator
 from netsim.network.model.entities import Model
 from netsim.results.records.accounts import WORK_KINDS
 from netsim.results.schema.summary import Problem, UntriedChange
-from netsim.scenario.incidents import list_incident_events, replace_events, with_duration
+from netsim.scenario.incidents import (
+    estimate_long_request_s,
+    list_incident_events,
+    replace_events,
+    with_duration,
+)
 from netsim.scenario.problems import Problem as InputProblem
 from netsim.scenario.problems import ScenarioError
 from netsim.scenario.schema.root import Scenario
@@ -74,14 +79,16 @@ def _fit_duration(answer: Answer) -> None:
         return
     watcher = IncidentWatcher(runner, base, peak.pilot)
     first = watcher.watch(base.first_run)
-    answer.base = replace(base, scenario=with_duration(base.scenario, first.duration_ps))
+    # The requests that show the recovery must also have ended, and not only the failed ones.
+    tail_ps = estimate_long_request_s(base.scenario) * PS_PER_S
+    answer.base = replace(base, scenario=with_duration(base.scenario, first.duration_ps + tail_ps))
 
     # The verdict has the same runs, unless one of them needs more time.
     records = runner.decide(answer.base, answer.rule._replace(may_extend=False)).records
     lasting = list_open_events(first)
     slower = [each.replication for each in records if list_open_events(each) - lasting]
     duration_ps = max(each.duration_ps for each in (first, *runner.map(watcher.watch, slower)))
-    answer.base = replace(base, scenario=with_duration(base.scenario, duration_ps))
+    answer.base = replace(base, scenario=with_duration(base.scenario, duration_ps + tail_ps))
 
 
 def _find_worst_harm(answer: Answer) -> tuple[int, Cause] | None:
