@@ -2,7 +2,7 @@
 # Times are work (simulation/runner/work.py). analysis/experiment/allowances.py describes each.
 experiment_s: {value: 11.25, unit: s, source: "chosen: the wait for a small example", confidence: low}
 search_experiment_s: {value: 150, unit: s, source: "chosen: plan and fix may take minutes", confidence: low}
-cheap_step_s: {value: 6, unit: s, source: "chosen: a wait that nobody notices beside the rest of an answer", confidence: low}
+cheap_step_s: {value: 6, unit: s, source: "chosen: a wait that is small compared with the rest of an answer", confidence: low}
 cheap_runs_s: {value: 2, unit: s, source: "chosen: about the time to start netsim", confidence: low}
 load_s: {value: 4, unit: s, source: "chosen: four runs of a small example", confidence: low}
 bracket_s: {value: 16, unit: s, source: "chosen: four loads with those runs", confidence: low}

@@ -373,7 +373,7 @@ def change_cores(
 def _remove_own_price(
     scenario: Scenario, group: str, change: ScenarioChange, note: Message
 ) -> ScenarioChange:
-    """A file must not keep the price of the smaller nodes, and the user must be told."""
+    """A file must not keep the price of the smaller nodes, and a note says that it is gone."""
     price = "nodes", group, "price"
     if not scenario.get_input_at(price):
         return change
