@@ -89,6 +89,7 @@ class Wants:
 
     def _rank_first_runs(self, cases: Collection[CaseSeries]) -> dict[CaseSeries, float]:
         """Return stakes that put the worst event of each kind first, and then the shared runs."""
+        rows_s = self._matrix.runner.allowances.rows_s
         kinds = set[tuple[str, bool]]()
         stakes = {}
         for position, series in enumerate(cases):
@@ -97,6 +98,9 @@ class Wants:
             if series not in self._matrix.stand_ins:
                 tier = 1 + is_shareable(series) if kind in kinds else 3
                 kinds.add(kind)
+            # A drain can far outlast its estimate, and would take the place of hundreds of rows.
+            if series.case.drained and estimate_work_s(series, self._first[series]) > rows_s:
+                tier = -2
             stakes[series] = tier - position / len(cases)
         return stakes
 
