@@ -101,15 +101,15 @@ def describe_equipment(
     if new.count != old.count:
         count = change_node_count(today, group, new.count)
         # A smaller group renumbers its nodes, and with them the constraints that name one.
-        renamed = {
+        values: dict[PathTuple, Any] = {
             ("services", name, "placement", "constraints"): spec.placement.constraints
             for name, spec in planned.services.items()
             if spec.placement != today.services[name].placement
         }
         nodes = range(new.count)
         moved = (x for x in new.labels if any(old.label(x, n) != new.label(x, n) for n in nodes))
-        labels = {("nodes", group, "labels", key): new.labels[key] for key in moved}
-        values: dict[PathTuple, Any] = {**renamed, **labels}
+        for key in moved:
+            values["nodes", group, "labels", key] = new.labels[key]
         overrides = {format_key_path(path): to_yaml_text(value) for path, value in values.items()}
         changes.append(
             count._replace(
