@@ -3,7 +3,7 @@
 A failed request records the event behind it. The record of one event is therefore the shared one
 without the failures of the others. That is unsafe, and the event gets no record, if:
 
-- the run has collapsed, or the event has not ended as it was expected to;
+- the run has collapsed, or the event has ended worse than expected, or not at all for its clients;
 - many failures of its workloads belong to no event, or needed a second one;
 - other events have failed so many of its requests that they could hide its own outage; or
 - jobs, asynchronous calls or sessions were harmed that no event is known to touch.
@@ -72,9 +72,11 @@ class Attribution:
 
     def find_run(self, series: CaseSeries) -> CaseRun | None:
         """Return the run of one event, or None if the others may have changed what it shows."""
-        if series in self._suspects or not self._has_ended(series):
+        if series in self._suspects or not (self._has_ended(series) or self._is_slow(series)):
             return None
         run = self._shared.measure(series.case, self._isolate(series))
+        if run.impact.problem and not self._has_ended(series):
+            return None
         failed = run.impact.failed
         return run if are_losses_similar(failed, failed + self._count_hidden(series)) else None
 
@@ -115,6 +117,15 @@ class Attribution:
 
     def _has_ended(self, series: CaseSeries) -> bool:
         return self._record.outcomes[self._indexes[series]].result is Outcome.RECOVERS
+
+    def _is_slow(self, series: CaseSeries) -> bool:
+        """Return whether its tasks were still starting when the run reached its bound.
+
+        Among hundreds of nodes, joining an overlay takes minutes. Its own run would end too.
+        """
+        outcome = self._record.outcomes[self._indexes[series]]
+        is_open = outcome.result is None and outcome.cause is not None
+        return is_open and self._record.cut_short_by == "bound"
 
     def _count_hidden(self, series: CaseSeries) -> float:
         """Return how many failures of an event, at the full load, others may have taken."""
@@ -175,7 +186,7 @@ class Attribution:
             calls={name: each for name, each in record.calls.items() if name in footprint.waiting},
             serving_tasks={name: each for name, each in serving if name in footprint.services},
             dead_connections=record.dead_connections if has_dead else 0,
-            cut_short_by=None,
+            cut_short_by=None if self._has_ended(series) else record.cut_short_by,
         ).with_events([self._indexes[series]])
 
     def _remove_foreign(
