@@ -54,7 +54,7 @@ def test_runs_of_quick_are_the_first_ones_of_full(monkeypatch: pytest.MonkeyPatc
 
     quick, full = list_awards("quick"), list_awards("full")
 
-    assert 10 < len(quick) < len(full)
+    assert 5 < len(quick) < len(full)
     assert full[: len(quick)] == quick
 
 

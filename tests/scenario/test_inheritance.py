@@ -135,14 +135,15 @@ def test_hash_covers_the_base(write):
     assert netsim.load(child).sha256 != before
 
 
-@pytest.mark.parametrize(("service", "file"), [("web", "base.yaml"), ("side", "child.yaml")])
-def test_patch_goes_to_the_file_that_sets_the_value(write, service, file):
+@pytest.mark.parametrize("service", ["web", "side"])
+def test_patch_goes_to_the_named_file_whichever_sets_the_value(write, service):
     text = "extends: base.yaml\nservices: {web: {work: {workers: 8}}, side: {replicas: 3}}\n"
     patcher = Patcher(netsim.load(write("child.yaml", text)))
 
     edited = patcher.edit([change_replicas(service, 2, 6)])
 
-    assert [Path(x).name for x in edited.texts if edited.texts[x] != patcher.texts[x]] == [file]
+    changed = [Path(x).name for x in edited.texts if edited.texts[x] != patcher.texts[x]]
+    assert changed == ["child.yaml"]
     assert edited.scenario.services[service].replicas == 6
 
 

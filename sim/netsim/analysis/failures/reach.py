@@ -11,6 +11,7 @@ from netsim.analysis.failures.traffic import Traffic
 from netsim.network.model.entities import Model
 from netsim.results.schema.place import Place
 from netsim.scenario.call_graph import find_reachable, list_queue_consumers
+from netsim.scenario.load_factor import list_request_workloads
 from netsim.scenario.needs import iter_needs, list_providers
 
 
@@ -21,7 +22,7 @@ class Footprint(NamedTuple):
         services: Those that lose a task or hang, unless no request reaches them.
         waiting: These, and all services whose calls lead to them.
         calls: The calls that `services` make, and those to `waiting`.
-        workloads: The workloads whose requests reach `services`.
+        workloads: Those reaching `services` or a queue that they consume, or enter at a lost node.
         background: The queues, asynchronous calls and sessions that need `services` or a lost node.
     """
 
@@ -73,8 +74,14 @@ class Reach:
         hit = (case.subject,) if row.kind in ("update", "external") else row.services
         services = frozenset(name for name in hit if name not in self._unreached)
         places = {place for name in services for place in self._places[name]}
+        scenario = self._model.scenario
+        # A queue that is not consumed refuses its publishers in the end.
+        brokers = (scenario.queues[each.name].at for each in places if each.kind == "queue")
+        reaching = self._traffic.workloads
+        workloads = {x for name in (*services, *brokers) for x in reaching.get(name, ())}
         if not self._entry_nodes.isdisjoint((*case.nodes, *case.drained)):
-            places.update(Place("session", name) for name in self._model.scenario.sessions)
+            places.update(Place("session", name) for name in scenario.sessions)
+            workloads.update(list_request_workloads(scenario))
         waiting = frozenset(find_reachable(services, self.callers.__getitem__))
         graph = self._model.graph
         calls = [call for name in services for call in graph.calls_by_caller.get(name, ())]
@@ -83,7 +90,7 @@ class Reach:
             services,
             waiting,
             frozenset(map(Place.of_call, calls)),
-            frozenset(x for name in services for x in self._traffic.workloads.get(name, ())),
+            frozenset(workloads),
             frozenset(places),
         )
 
