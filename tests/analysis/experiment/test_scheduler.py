@@ -174,6 +174,20 @@ def test_work_stays_within_any_budget_whose_runs_begin_those_of_a_larger_one(see
     assert both[: len(first)] == first
 
 
+def test_call_before_the_answer_does_not_skip_the_first_round() -> None:
+    scheduler = Scheduler(Executor(), Budget((10, 100)))
+    figures = Runs("costly", Need.OUTAGE, 20), Runs("cheap", Need.DETAIL, 1)
+    started = []
+    for figure in figures:
+        figure.scheduler = scheduler
+        figure.started = started
+
+    scheduler.ask(Bid("startup", 1))
+    scheduler.run(lambda: figures)
+
+    assert started == ["cheap0", "costly0"]
+
+
 def test_full_effort_begins_with_the_budget_of_quick_which_grows_with_the_swarm() -> None:
     small = RunSize(nodes=5, tasks=20, services=3, events=1e6, length_s=10)
     large = RunSize(nodes=1000, tasks=10_000, services=400, events=1e8, length_s=10)

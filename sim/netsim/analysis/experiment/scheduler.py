@@ -152,7 +152,7 @@ class Scheduler:
                 entries = [each for each in entries if each.priority.need <= last_need]
                 if fitting := [each for each in entries if self._fits(each)]:
                     self._take_turn(fitting)
-                elif self._round + 1 < len(self._budget.limits_s):
+                elif entries and self._round + 1 < len(self._budget.limits_s):
                     self._round += 1
                 else:
                     break
