@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
+from itertools import islice
 from typing import NamedTuple
 
 from netsim.analysis.answer.advice import Advice
@@ -144,7 +145,12 @@ class _Seeker:
             base.with_changes, lambda _, x: self._attempt.find_veto(base.system, x)
         )
         refuted = [each.cli_overrides for each in self._in_vain]
-        proposals = (x for x in self._search.propose() if x.cli_overrides not in refuted)
+        # The budget has ended, and each proposal loads the whole scenario again.
+        affordable = self._answer.runner.allowances.screened_tasks // (
+            self._answer.run_size.tasks + 1
+        )
+        first = islice(self._search.propose(), max(1, affordable))
+        proposals = (each for each in first if each.cli_overrides not in refuted)
         change = next(search.iter_admitted(proposals), None)
         return change and UntestedChange(title=change.title, set=dict(change.cli_overrides))
 
