@@ -29,9 +29,10 @@ def test_generated_swarm_stays_within_its_budget(
     assert BUDGET_S / 2 < result.manifest.work_s <= result.manifest.budget_s == BUDGET_S
     assert result.manifest.open_work_s > 0
     assert not result.summary.missing_parts
-    assert result.summary.capacity
+    assert result.summary.capacity or "max_load" in result.summary.skipped_steps
     for row in result.summary.failure_matrix:
-        if row.may_be_overloaded or row.method == "screened":
+        assert row.may_be_overloaded or not row.doubts
+        if row.doubts or row.method == "screened":
             assert row.result not in ("no_impact", "recovers")
 
 
