@@ -23,6 +23,7 @@ from netsim.core.harm_levels import HarmLevel
 from netsim.core.messages import message
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.summary import Problem, Recommendation, Summary
+from netsim.simulation.runner.work import RunSize
 from tests.analysis.capacity.trials import judge, make_check, make_trial
 from tests.report.text.sample_results import make_matrix_row
 from tests.results.made_up import USERS, make_cause, make_model
@@ -81,6 +82,7 @@ def end_search(note_progress: Any) -> Answer:
     """Return an answer whose budget has ended a search with two proposals."""
     answer = start_answer()
     answer.verdict = [mock.Mock(experiment=answer.base)]
+    answer.run_size = RunSize(nodes=3, tasks=3, services=1)
     proposals = [change_replicas("web", 1, count) for count in (2, 3)]
 
     def iter_recommendations(attempt: Any) -> Any:
