@@ -62,6 +62,16 @@ nav:
       - Software presets: software.md
       - Model reference: model.md
       - glossary.md
+  - Rules and corner cases:
+      - Stack files: reference/stack-files.md
+      - Proxies: reference/proxies.md
+      - Client libraries and stores: reference/clients.md
+      - Networks and kernels: reference/networks.md
+      - Measurements: reference/measurements.md
+      - Failures: reference/failures.md
+      - Answers: reference/answers.md
+      - Sweeps and comparisons: reference/sweeps.md
+      - reference/not-modeled.md
   - For contributors:
       - design.md
       - engines.md

@@ -15,7 +15,8 @@ from tools.tables import LAB_PAGES, read_table
 GENERATED = re.compile(r"<!-- Generated|# Model reference|# Machine catalog|# Python API")
 GUIDES = [page for page in PAGES if "/" not in page and not GENERATED.match(read_page(page))]
 OTHER_PAGES = ("README.md", "CHANGELOG.md", "CONTRIBUTING.md", "sim/netsim/data/README.md")
-HAND_WRITTEN = [*GUIDES, *(f"../{name}" for name in OTHER_PAGES)]
+RULE_PAGES = [page for page in PAGES if page.startswith("reference/")]
+HAND_WRITTEN = [*GUIDES, *RULE_PAGES, *(f"../{name}" for name in OTHER_PAGES)]
 GENERATED_TABLE = re.compile(r"^<!-- .* -->\n\n(\|.*\n)+", re.MULTILINE)
 CODE_BLOCK = re.compile(r"^```.*?^```$", re.MULTILINE | re.DOTALL)
 
