@@ -1,7 +1,8 @@
 """Reads nginx configuration, with its includes and the official image's templates.
 
 nginx looks up every server at its start, unless the address has a variable or the server has
-`resolve`: see validation/behavior/proxies-exit-without-a-name.sh.
+`resolve`: see validation/behavior/proxies-exit-without-a-name.sh, and for Docker's DNS
+validation/swarm_lab/names_and_channels.sh.
 """
 
 from __future__ import annotations
