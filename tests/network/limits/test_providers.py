@@ -5,6 +5,7 @@ import pytest
 from netsim.analysis.hardware.catalog import MachineType, load_machine_types
 from netsim.analysis.hardware.offers import offer_growth
 from netsim.analysis.inputs.loading import loads
+from netsim.network.demand import compute_demand
 from netsim.network.path.routes import build_link_specs_by_resource_name
 from netsim.results.findings import collect_findings
 from netsim.scenario.schema.nodes import NodeGroup
@@ -170,6 +171,16 @@ def test_only_traffic_with_the_internet_has_the_public_rate(text, used_mbps):
 
     assert model_of(text).nodes["node-1"].nic.rate == 4 * 10**9
     assert (limit.used, limit.max) == (pytest.approx(used_mbps, abs=1), 500)
+
+
+def test_public_rate_bounds_the_max_load():
+    """Responses of 500 kB at 50 req/s take 200 of the 500 Mbit/s."""
+    text = PUBLIC % ("machine: ovh/c3-8", "", "", "response_size: 500kB", "50/s")
+
+    demand = compute_demand(model_of(text))
+
+    assert demand.limiting[0].kind == "public_rate"
+    assert demand.max_load_factor == pytest.approx(2.5, rel=0.01)
 
 
 @pytest.mark.parametrize(("text", "is_too_large"), [(PUBLIC, False), (CLOUD, True)])

@@ -268,6 +268,7 @@ LOAD_LIMIT_RULES = (
     ("external_rate", egress.check_external_rate_limits),
     ("firewall_connections", firewalls.check_firewall_connections),
     ("firewall_packets", firewalls.check_internet_packet_rate),
+    ("public_rate", firewalls.check_public_rate),
     ("ipsec_packets", ipsec.check_sequence_numbers),
 )
 

@@ -66,6 +66,7 @@ def resource_label(name: str) -> Message:
         "external_rate": message("resource.rate_limit", service=owner),
         "firewall_connections": message("resource.firewall_connections", node=owner),
         "firewall_packets": message("resource.firewall_packets", node=owner),
+        "public_rate": message("resource.public_rate", node=owner),
         "ipsec_packets": message("resource.ipsec_packets", path=owner),
         "conntrack": message("bottleneck.conntrack", node=owner),
         "dns_queries": message("resource.dns_queries", node=owner),

@@ -9,6 +9,7 @@ rate_limit: rate limit of {{ service }}
 dns_queries: DNS query limit of {{ node }}
 firewall_connections: provider's limit on the connections of {{ node }}
 firewall_packets: provider's limit on packets from the internet to {{ node }}
+public_rate: provider's limit on the traffic between {{ node }} and the internet
 ipsec_packets: IPsec packet limit of {{ path }}
 concurrency_limit: concurrency limit of {{ service }}
 nic_tx: outbound link of {{ node or "the busiest node" }}

@@ -192,8 +192,9 @@ class PublicNetworkSpec(SchemaModel):
     rate: BitsPerSecond | None = declare_key(
         Effect.STEADY,
         default=None,
-        description="Bandwidth to and from the internet. A mean load above it fails the run, but "
-        "the simulated packets move at the rate of `nic`. Default: no separate limit.",
+        description="Bandwidth to and from the internet. A mean load above it fails the run, and "
+        "so it limits the max load. The simulated packets move at the rate of `nic`. "
+        "Default: no separate limit.",
     )
     mtu: Mtu | None = declare_key(
         Effect.STEADY, default=None, description="MTU toward the internet. Default: `nic.mtu`."

@@ -54,6 +54,7 @@ def find_firewall_bottlenecks(trial: TrialMeasurements) -> Iterator[BottleneckCa
     for code, kind, rule in (
         ("conntrack", "firewall_connections", firewalls.check_firewall_connections),
         ("link", "firewall_packets", firewalls.check_internet_packet_rate),
+        ("link", "public_rate", firewalls.check_public_rate),
     ):
         for limit in rule(model):
             resource = f"{limit.where}/{kind}"
