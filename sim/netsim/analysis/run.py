@@ -11,6 +11,7 @@ from dataclasses import replace
 from typing import Any
 
 from netsim.analysis.answer.capacity_range import CAPACITY_RANGE
+from netsim.analysis.answer.failure_guesses import apply_failure_guess
 from netsim.analysis.answer.figures import FIGURES
 from netsim.analysis.answer.guesses import GUESSES
 from netsim.analysis.answer.incident import replay_incident, select_incident_steps
@@ -306,9 +307,10 @@ class OpenRun:
         trials = max(0, answer.runner.runs - original.runs)
         manifest = self._describe_runs()
         manifest |= {"interrupted": interruption is not None, "timed_out": self._is_timed_out}
+        checks = list_reported_checks(answer.verdict, summary, answer.redundancy_checks)
         update = {
             "findings": collect_run_findings(original.metrics, warnings),
-            "thresholds": list_reported_checks(answer.verdict, summary, answer.redundancy_checks),
+            "thresholds": apply_failure_guess(answer, checks),
             "manifest": result.manifest.model_copy(update=manifest),
         }
         # This comes last, because the findings and checks above calculate limits too.

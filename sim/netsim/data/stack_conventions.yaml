@@ -63,6 +63,15 @@ round_trip_range:
   source: an estimate, from a load balancer next to the swarm to users across an ocean
   confidence: low
 
+# A pass must hold at the end of each estimate's range, but at most at this multiple of the guess.
+max_error_factor:
+  value: 3
+  source: >-
+    the ranges of the measured programs in software/ end at about three times their value. The wider
+    range of an unknown application covers every program that was measured, and at its end a single
+    worker is full at 5 req/s, so no stack would pass
+  confidence: low
+
 # How often a request of an application may call a data store that its settings name.
 max_store_calls:
   value: 30

@@ -122,6 +122,86 @@ def test_assumed_round_trip_decides_no_latency(tmp_path, limit, values, status):
     assert netsim.run(scenario, effort="verdict").status == status
 
 
+def run_stack(tmp_path, services, values, nodes="3x4", load_rps=50):
+    stack = write_services(tmp_path, *services)
+    overrides = netsim.Overrides(SHORT | values, load_rps=load_rps, nodes=nodes)
+    result = netsim.run(netsim.load(stack, overrides), effort="verdict")
+    assert not result.summary.missing_parts
+    return result
+
+
+def name_keys(result):
+    return {each.removeprefix("`--set ").partition("=")[0] for each in list_named_options(result)}
+
+
+PINNED = (
+    "web: {image: example/web, ports: ['80:80'], "
+    "deploy: {replicas: 3, placement: {constraints: [node.labels.tier == front]}}}"
+)
+LABEL = "nodes.node.labels.tier"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("cpu", "values", "status", "keys"),
+    [
+        ("2ms", {}, "pass", set()),
+        ("32ms", {}, "inconclusive", {LABEL}),
+        ("32ms", {LABEL: "[front, back, back]"}, "fail", set()),
+        ("200ms", {}, "fail", set()),
+    ],
+)
+def test_guessed_label_decides_no_verdict(tmp_path, cpu, values, status, keys):
+    """1.6 CPUs of work fit on three nodes, but not on the one that is guessed to have the label."""
+    result = run_stack(tmp_path, [PINNED], {"services.web.work.cpu": cpu, **values}, nodes="3x1")
+
+    assert (result.status, name_keys(result)) == (status, keys)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("cpus", "values", "status", "keys"),
+    [
+        (2, {}, "pass", set()),
+        (0.25, {}, "inconclusive", {"services.redis.role"}),
+        (0.25, {"services.redis.role": "cache"}, "pass", set()),
+    ],
+)
+def test_guessed_role_decides_no_verdict(tmp_path, cpus, values, status, keys):
+    """Only its name makes it a cache. As an application, it would need half a CPU."""
+    limits = f"deploy: {{resources: {{limits: {{cpus: '{cpus}'}}}}}}"
+    services = WEB % "redis:6379", f"redis: {{image: example/thing, volumes: [/data], {limits}}}"
+    values = {"services.web.work.cpu": "1ms", "services.web.calls[0].count": 1, **values}
+
+    result = run_stack(tmp_path, services, values)
+
+    assert (result.status, name_keys(result)) == (status, keys)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("share", "status"), [(None, "inconclusive"), ("50%", "fail")])
+def test_guessed_connections_of_clients_decide_no_latency(tmp_path, share, status):
+    """A new connection takes two round trips of 20 ms, and an open one takes one."""
+    values = {"services.web.work.cpu": "1ms", "outside.rtt": "20ms"}
+    values |= {"thresholds": ["users.latency.mean < 27ms"], "load.users.connection.pool": 4}
+    values |= {"load.users.connection.new_share": share} if share else {}
+
+    result = run_stack(tmp_path, ["web: {image: example/web, ports: ['80:80']}"], values)
+
+    assert result.status == status
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("limit", "status"), [("25%", "inconclusive"), ("60%", "pass")])
+def test_guessed_cpu_time_decides_no_limit_on_a_node(tmp_path, limit, status):
+    """By the guess of 10 ms, the requests need an eighth of the node."""
+    values = {"thresholds": [f"nodes.node-1.cpu < {limit}"]}
+
+    result = run_stack(tmp_path, ["web: {image: example/web, ports: ['80:80']}"], values, "1x4")
+
+    assert result.status == status
+
+
 @pytest.mark.slow
 def test_page_marks_the_guessed_parts_of_the_latency(tmp_path):
     stack = write_services(tmp_path, WEB % "http://api", API % ("api", 2))
@@ -154,6 +234,19 @@ load: {reads: {from: web, to: cache, rate: 150/s, response_size: 500kB, timeout:
 )
 def test_rate_of_low_confidence_fails_no_run(values, status):
     assert netsim.run(loads(TRANSFERS, overrides=values), effort="verdict").status == status
+
+
+@pytest.mark.full
+@pytest.mark.usefixtures("only_max_load")
+@pytest.mark.parametrize("values", [{}, {"nodes.node.nic.rate": "400Mbit"}])
+def test_max_load_names_the_guessed_rate_that_sets_it(values):
+    given = {"load.reads.rate": "50/s", "services.cache.work.cpu": "100us"}
+    scenario = loads(TRANSFERS, overrides=given | values)
+
+    summary = netsim.run(scenario, effort="quick", failure_matrix=False).summary
+
+    assert summary.capacity.cause.code == "link"
+    assert ("summary.guessed_limit" in [each.code for each in summary.notes]) == (not values)
 
 
 @pytest.mark.slow

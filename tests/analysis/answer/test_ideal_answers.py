@@ -192,17 +192,37 @@ def test_ranges_of_the_guesses_give_that_of_the_max_load(ideal_shop: Path) -> No
 
 @pytest.mark.usefixtures("range_of_guesses")
 @pytest.mark.parametrize(
-    ("load", "status", "limits_s"), [(1.9, "pass", []), (2.5, "inconclusive", [0.016])]
+    ("high", "load", "status", "limits_s"),
+    [
+        ("20ms", 1.9, "pass", []),
+        ("20ms", 2.5, "inconclusive", [0.016]),
+        ("200ms", 1.6, "inconclusive", [0.025]),
+        ("200ms", 1.25, "pass", [0.032]),
+    ],
 )
-def test_pass_is_withheld_if_twice_the_guessed_cpu_time_would_fill_the_nodes(
-    ideal_shop: Path, load: float, status: str, limits_s: list[float]
+def test_pass_must_hold_at_the_end_of_a_range_or_at_three_times_the_guess(
+    ideal_shop: Path, high: str, load: float, status: str, limits_s: list[float]
 ) -> None:
-    append(ideal_shop, GUESSED_CPU)
+    append(ideal_shop, GUESSED_CPU.replace("20ms", high))
 
-    result = answer(ideal_shop, load, effort="verdict")
+    result = answer(ideal_shop, load, {"thresholds": "[users.errors < 1%]"}, effort="verdict")
 
     assert result.status == status
     assert [x.params["limit"] for x in result.summary.conditions] == pytest.approx(limits_s)
+
+
+@pytest.mark.parametrize(("load", "status"), [(1, "pass"), (1.9, "inconclusive")])
+def test_queueing_counts_for_a_latency_that_rests_on_a_guess(
+    ideal_shop: Path, load: float, status: str
+) -> None:
+    """At 1.9 times the load, twice the CPU time raises the p99 from 19 ms to 400 ms."""
+    append(ideal_shop, GUESSED_CPU)
+
+    result = answer(
+        ideal_shop, load, {"thresholds": "[users.latency.p99 < 100ms]"}, effort="verdict"
+    )
+
+    assert result.status == status
 
 
 @pytest.mark.parametrize(("load", "status"), [(5, "inconclusive"), (9, "fail")])

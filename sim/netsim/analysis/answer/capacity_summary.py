@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from netsim.analysis.answer.curve import draw_curve
+from netsim.analysis.answer.doubts import name_guessed_rates
 from netsim.analysis.answer.resource_limits import rank_limits
 from netsim.analysis.answer.state import add_causes
 from netsim.analysis.capacity.bottlenecks.base import TARGET_UTILIZATION, BottleneckCandidate
@@ -58,7 +60,7 @@ def explain_max_load(
         "overload_reason": _explain_overload(found),
         "capacity": capacity,
         "curve": draw_curve(found, summary.workload),
-        "notes": tuple(_list_notes(found)),
+        "notes": (*_iter_guessed_limits(found, at_max_load), *_list_notes(found)),
     }
     if at_current_load:
         summary = add_causes(summary, [at_current_load.to_cause()])
@@ -104,6 +106,14 @@ def _explain_overload(found: MaxLoad) -> Message | None:
     if found.exhausted and found.sustained < 1:
         return message("overload.after_minutes")
     return None
+
+
+def _iter_guessed_limits(found: MaxLoad, cause: RootCause | None) -> Iterator[Message]:
+    """Yield a note if the max load ends at a rate that the provider does not publish."""
+    relieved = cause.bottleneck.relief if cause else {}
+    for path, guess in name_guessed_rates(found.evidence[1.0].experiment.system).items():
+        if path in relieved:
+            yield message("summary.guessed_limit", claim=guess.claim, option=guess.option)
 
 
 def _list_notes(found: MaxLoad) -> list[Message]:

@@ -1,25 +1,33 @@
 """Lists the other plausible values of the guesses that could change a verdict.
 
-- A choice that an import has made, such as whether a call uses gRPC, has its alternatives.
+- A choice that an import has made has its alternatives: a role, a node's label, the proxy in front,
+  the clients' connections, whether a call uses gRPC, and how a task starts and stops.
 - Against a failure, an estimate has the best value of its range, and a provider's limit of low
   confidence does not apply. A guessed call to a service without tasks is not made.
-- Against a pass, an estimate is `PLAUSIBLE_ERROR_FACTOR` times as bad. A pass names what the rest
-  of its range would do as a condition.
+- Against a pass, an estimate has the worst value of its range, up to `get_max_error_factor` times
+  the guess. A pass names what the rest of a wider range would do as a condition.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from netsim.analysis.answer.defaults.table import DefaultUse
 from netsim.analysis.capacity.assumption_ranges import name_subject, predict_max_utilization
 from netsim.analysis.experiment.evidence import Evidence
+from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.new_values import load_changed_values
+from netsim.core.criteria import BUSY_UTILIZATION
+from netsim.core.data_files import load_data_table
+from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
 from netsim.core.units import format_exact_duration, parse_duration
+from netsim.results.schema.thresholds import ThresholdResult
 from netsim.scenario.assumed_values import find_assumed_key, replace_assumed_values
-from netsim.scenario.assumptions import CALL_GUESS_KINDS, Assumption
+from netsim.scenario.assumptions import CALL_GUESS_KINDS, Assumption, GuessKind
+from netsim.scenario.fan_out import list_unreached_services
 from netsim.scenario.instance_types import get_uncapped_rate, is_guessed
 from netsim.scenario.problems import PathTuple, format_key_path
 from netsim.scenario.schema.root import Scenario
@@ -27,18 +35,26 @@ from netsim.scenario.service_loads import compute_service_rps
 
 #: A guess has a part in a failure if its best value relieves the busiest resource by this factor.
 MIN_RELIEF_RATIO = 1.1
-#: A pass must hold if an estimate is too low by this factor.
-PLAUSIBLE_ERROR_FACTOR = 2
 #: A verdict names at most this many guesses.
 MAX_NAMED_GUESSES = 2
+#: The guesses that shape every run, so that no sign has to show that they matter.
+_SYSTEM_KINDS: tuple[GuessKind, ...] = ("label", "role", "proxy", "client")
 
 
 class NamedGuess(NamedTuple):
-    """What netsim has guessed, the option that states it, and its entry under `assumed`, if any."""
+    """A guess, as a verdict names it.
+
+    Attributes:
+        claim: What netsim has guessed.
+        option: The option that states it.
+        entry: Its entry under `assumed`, if any.
+        subject: For a choice, the service, node group or workload that has the key.
+    """
 
     claim: Message
     option: str
     entry: str | None = None
+    subject: str = ""
 
 
 class Doubt(NamedTuple):
@@ -53,6 +69,17 @@ class Doubt(NamedTuple):
     guesses: Sequence[NamedGuess]
     estimates: Mapping[Assumption, str] = {}
     options: Mapping[str, str] = {}
+
+    def apply_to(self, experiment: Experiment) -> Experiment:
+        """Return an experiment with the other values."""
+        scenario = experiment.system
+        varied = experiment.with_system(vary(scenario, self.estimates))
+        return varied.with_values(load_changed_values(scenario, self.options))
+
+
+def get_max_error_factor() -> float:
+    """Return by which factor an estimate may be too low without changing a pass."""
+    return float(load_data_table("stack_conventions.yaml")["max_error_factor"]["value"])
 
 
 def list_estimates(scenario: Scenario) -> list[Assumption]:
@@ -81,58 +108,108 @@ def compute_guessed_rps(scenario: Scenario, guess: Assumption) -> float:
 
 
 def list_doubts_about_failure(worst: Evidence, uses: Sequence[DefaultUse]) -> list[Doubt]:
-    """Return the values with which failed runs could pass: each kind alone, and then all."""
+    """Return the values with which failed checks could pass: each kind alone, and then together."""
     scenario = worst.experiment.system
     doubts = [
         *_iter_unmade_calls(scenario),
-        *_iter_choices(scenario, uses),
+        *_iter_met_choices(scenario, uses),
         *_iter_higher_limits(scenario),
         *_iter_best_estimates(scenario),
     ]
     if any(check.kind == "latency" for check in worst.missed):
         trips = (x for x in scenario.assumptions if x.is_round_trip and x.low != x.value)
         doubts += (Doubt([name_estimate(scenario, x)], {x: x.low}) for x in trips)
-    if not doubts[1:]:
-        return doubts
-    # Of the alternatives for one key, the first counts.
+    together = [_join(doubts)] if doubts[1:] else []
+    # These alternatives are as likely to harm as to help, so they could hide the gain of the rest.
+    return [*doubts, *_iter_choices(scenario, _SYSTEM_KINDS), *together]
+
+
+def _join(doubts: Sequence[Doubt]) -> Doubt:
+    # For an estimate, the first value is the best. For a choice, the last is the most harmless.
     estimates = {key: value for each in reversed(doubts) for key, value in each.estimates.items()}
-    options = {key: value for each in reversed(doubts) for key, value in each.options.items()}
+    options = {key: value for each in doubts for key, value in each.options.items()}
     named = list(dict.fromkeys(each.guesses[0] for each in doubts))
-    return [*doubts, Doubt(named, estimates, options)]
+    return Doubt(named, estimates, options)
 
 
-def list_doubts_about_pass(original: Evidence, uses: Sequence[DefaultUse]) -> list[Doubt]:
-    """Return the values with which runs that pass could fail, apart from a full resource."""
+def iter_doubts_about_pass(original: Evidence, uses: Sequence[DefaultUse]) -> Iterator[Doubt]:
+    """Yield the values with which runs that pass could fail, apart from estimates that overload."""
     scenario = original.experiment.system
     # The default checks allow an event's harm, so only a lasting one can fail them.
     kinds = (*CALL_GUESS_KINDS, "needs", "check_needs")
-    doubts = list(
-        _iter_choices(scenario, [x for x in uses if scenario.thresholds or x.default.name in kinds])
+    yield from _iter_met_choices(
+        scenario, [x for x in uses if scenario.thresholds or x.default.name in kinds]
     )
-    latencies = (x for x in original.checks if x.kind == "latency" and not x.relative)
-    if all(PLAUSIBLE_ERROR_FACTOR * (x.value or 0) <= x.limit for x in latencies):
-        return doubts
+    stated = [x for x in original.checks if not (x.implicit or x.relative or x.margin is None)]
+    for kind in _SYSTEM_KINDS:
+        meets_events = scenario.has_planned_events and (scenario.thresholds or kind != "client")
+        doubts = _iter_choices(scenario, [kind])
+        yield from (x for x in doubts if meets_events or _could_fail(original, stated, x))
+    times = _list_cpu_times(scenario) if stated else []
     trips = [x for x in scenario.assumptions if x.is_round_trip and x.high != x.value]
+    latencies = [check for check in stated if check.kind == "latency"]
+    for checks, guesses in (stated, times), (latencies, trips if latencies else []):
+        doubts = _iter_worse_estimates(scenario, guesses)
+        yield from (each for each in doubts if _could_fail(original, checks, each))
+
+
+def iter_doubts_about_survival(scenario: Scenario, uses: Sequence[DefaultUse]) -> Iterator[Doubt]:
+    """Yield the values with which thresholds on simulated failures that pass could fail."""
+    yield from _iter_met_choices(scenario, uses)
+    yield from _iter_choices(scenario, ("check", *_SYSTEM_KINDS))
+    if not scenario.is_load_assumed:  # An assumed load was chosen to fit the guessed CPU times.
+        yield from _iter_worse_estimates(scenario, _list_cpu_times(scenario))
+
+
+def _could_fail(original: Evidence, checks: Sequence[ThresholdResult], doubt: Doubt) -> bool:
+    """Return whether a calculation leaves it open that other values break some of these checks."""
+    utilization = predict_max_utilization(doubt.apply_to(original.experiment).system)
+    if utilization >= BUSY_UTILIZATION:
+        return True
+    # Queueing multiplies a longer service time once more, as in an M/M/1 queue.
+    growth = get_max_error_factor() / (1 - utilization)
+    return any((check.margin or 0) < 1 - 1 / growth for check in checks)
+
+
+def _list_cpu_times(scenario: Scenario) -> list[Assumption]:
     times = [each for each in list_estimates(scenario) if each.is_cpu_time]
-    times.sort(key=lambda each: parse_duration(each.value), reverse=True)
-    for guesses in filter(None, (times, trips)):
-        named = [name_estimate(scenario, each) for each in guesses]
-        doubts.append(Doubt(named, {each: _prolong(each) for each in guesses}))
-    return doubts
+    return sorted(times, key=lambda each: parse_duration(each.value), reverse=True)
+
+
+def _iter_worse_estimates(scenario: Scenario, times: Sequence[Assumption]) -> Iterator[Doubt]:
+    if times:
+        named = [name_estimate(scenario, each) for each in times]
+        yield Doubt(named, {each: _prolong(each) for each in times})
 
 
 def _prolong(guess: Assumption) -> str:
-    time_ps = PLAUSIBLE_ERROR_FACTOR * parse_duration(guess.value)
+    time_ps = round(get_max_error_factor() * parse_duration(guess.value))
     return format_exact_duration(min(time_ps, parse_duration(guess.high)))
 
 
-def _iter_choices(scenario: Scenario, uses: Sequence[DefaultUse]) -> Iterator[Doubt]:
+def _iter_choices(scenario: Scenario, kinds: Collection[GuessKind]) -> Iterator[Doubt]:
+    """Yield each alternative of the guesses of some kinds.
+
+    Guesses with the same values change in step, so that more services need no more trials.
+    """
+    unreached = list_unreached_services(scenario)
+    guesses = (x for x in scenario.guesses if x.kind in kinds)
+    reached = (x for x in guesses if x.paths[0][0] != "services" or x.subject not in unreached)
+    for alike in group_by_key(((x.kind, x.values), x) for x in reached).values():
+        chosen, *others = alike[0].values
+        named = [_name_choice(scenario, path, chosen) for each in alike for path in each.paths]
+        for value in others:
+            options = {k: v for each in alike for k, v in each.to_overrides(value).items()}
+            yield Doubt(named, options=options)
+
+
+def _iter_met_choices(scenario: Scenario, uses: Sequence[DefaultUse]) -> Iterator[Doubt]:
     """Yield each alternative of the choices that an import has made, and that the runs have met."""
     guessed = {path for each in scenario.guesses for path in each.paths}
     guessed.update(each.path for each in scenario.assumptions if each.is_fallback)
     for use in uses:
         paths = [key.path for key in use.keys if key.path in guessed]
-        if use.decides != "runs" or not paths:
+        if use.decides == "max_load" or not paths:
             continue
         chosen, *others = use.values
         named = [_name_choice(scenario, path, chosen) for path in paths]
@@ -154,18 +231,21 @@ def _iter_unmade_calls(scenario: Scenario) -> Iterator[Doubt]:
         yield Doubt(named, dict.fromkeys(shares, "0%"), options)
 
 
-def _iter_higher_limits(scenario: Scenario) -> Iterator[Doubt]:
-    """Yield a doubt about the rates that a provider does not publish, unless a group states one."""
-    named = []
-    options = {}
+def name_guessed_rates(scenario: Scenario) -> dict[PathTuple, NamedGuess]:
+    """Return by key path the rates that neither the provider nor the user has stated."""
+    named: dict[PathTuple, NamedGuess] = {}
     for name, group in scenario.nodes.items():
         path = ("nodes", name, "nic", "rate")
         if is_guessed(group.machine, "rate") and scenario.get_input_at(path) is None:
             claim = message("guess.rate", machine=group.machine, rate_bps=group.nic.rate)
-            named.append(NamedGuess(claim, f"--set {format_key_path(path)}=RATE"))
-            options[format_key_path(path)] = get_uncapped_rate()
-    if named:
-        yield Doubt(named, options=options)
+            named[path] = NamedGuess(claim, f"--set {format_key_path(path)}=RATE")
+    return named
+
+
+def _iter_higher_limits(scenario: Scenario) -> Iterator[Doubt]:
+    if named := name_guessed_rates(scenario):
+        keys = map(format_key_path, named)
+        yield Doubt(list(named.values()), options=dict.fromkeys(keys, get_uncapped_rate()))
 
 
 def _iter_best_estimates(scenario: Scenario) -> Iterator[Doubt]:
@@ -213,7 +293,7 @@ def name_estimate(scenario: Scenario, guess: Assumption) -> NamedGuess:
 def _name_choice(scenario: Scenario, path: PathTuple, value: str) -> NamedGuess:
     key = format_key_path(path)
     claim = message("guess.choice", key=key, value=value)
-    return NamedGuess(claim, f"--set {key}=VALUE", find_assumed_key(scenario, path))
+    return NamedGuess(claim, f"--set {key}=VALUE", find_assumed_key(scenario, path), str(path[1]))
 
 
 def explain_doubt(guesses: Sequence[NamedGuess], *, is_pass: bool, is_tried: bool) -> Message:

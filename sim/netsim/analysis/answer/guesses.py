@@ -12,16 +12,17 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from netsim.analysis.answer.doubts import (
-    PLAUSIBLE_ERROR_FACTOR,
     Doubt,
     NamedGuess,
     compute_guessed_rps,
     explain_doubt,
+    get_max_error_factor,
     is_rate,
+    iter_doubts_about_pass,
     list_doubts_about_failure,
-    list_doubts_about_pass,
     list_estimates,
     name_estimate,
+    name_guessed_rates,
     vary,
 )
 from netsim.analysis.answer.state import Answer
@@ -30,8 +31,8 @@ from netsim.analysis.capacity.assumption_ranges import name_subject, predict_max
 from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.judging import judge_guess
 from netsim.analysis.experiment.needs import Need, OutOfBudget
-from netsim.analysis.experiment.new_values import load_changed_values
 from netsim.analysis.experiment.stopping import CHANGE
+from netsim.core.errors import Interrupted
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.core.time_units import PS_PER_S
@@ -42,7 +43,6 @@ from netsim.network.demand.ledger import REPLICA_RESOURCE_KINDS
 from netsim.results.schema.summary import ServiceLimit
 from netsim.results.schema.thresholds import Status
 from netsim.scenario.assumptions import Assumption
-from netsim.scenario.instance_types import is_guessed
 from netsim.scenario.load_factor import list_counted_workloads
 from netsim.scenario.peaks import get_peak_rates
 from netsim.scenario.schema.root import Scenario
@@ -70,7 +70,7 @@ def _run(answer: Answer) -> None:
     has_cpu_time = "cpu" not in answer.summary.unknowns
     if has_cpu_time and _has_estimates(scenario):
         answer.update(service_limits=_list_service_limits(scenario, guesses))
-    if scenario.is_load_assumed:
+    if scenario.is_load_assumed and not scenario.thresholds:
         return
     worst = find_worst(answer.verdict)
     if worst.status == "fail":
@@ -78,29 +78,27 @@ def _run(answer: Answer) -> None:
         answer.update(fails_by_guess=any(_decides(answer, worst, each) for each in doubts))
         return
     conditions: list[_Condition] = []
-    if has_cpu_time or PLAUSIBLE_ERROR_FACTOR * predict_max_utilization(scenario) > 1:
+    is_tight = has_cpu_time or get_max_error_factor() * predict_max_utilization(scenario) > 1
+    if is_tight and not scenario.is_load_assumed:  # That load was chosen to fit the guesses.
         conditions = sorted(_iter_conditions(scenario, guesses), key=lambda each: each.factor)
     if has_cpu_time:  # Otherwise, the verdict names all CPU times as its condition.
         answer.update(conditions=tuple(dict.fromkeys(each.text for each in conditions)))
     if worst.status != "pass" or not scenario.has_implicit_thresholds:
         return
     # A calculation makes such an overload certain.
-    if near := [each.guess for each in conditions if each.factor < PLAUSIBLE_ERROR_FACTOR]:
+    if near := [each.guess for each in conditions if each.factor < get_max_error_factor()]:
         _withhold(answer, "fail", near[:1])
         return
-    for doubt in list_doubts_about_pass(answer.original, answer.defaults):
+    for doubt in iter_doubts_about_pass(answer.original, answer.defaults):
         if _decides(answer, worst, doubt):
             return
 
 
 def _decides(answer: Answer, evidence: Evidence, doubt: Doubt) -> bool:
     """Simulate the other values of a doubt, and withhold the verdict if they change it."""
-    scenario = evidence.experiment.system
-    experiment = evidence.experiment.with_system(vary(scenario, doubt.estimates))
-    experiment = experiment.with_values(load_changed_values(scenario, doubt.options))
     try:
-        other = answer.runner.decide(experiment, CHANGE)
-    except OutOfBudget:  # Without a trial, the guess may still decide.
+        other = answer.runner.decide(doubt.apply_to(evidence.experiment), CHANGE)
+    except (OutOfBudget, Interrupted):  # Without a trial, the guess may still decide.
         opposite: Status = "pass" if evidence.status == "fail" else "fail"
         _withhold(answer, opposite, doubt.guesses, is_tried=False)
         raise
@@ -215,9 +213,8 @@ def _has_estimates(scenario: Scenario) -> bool:
 
 def _is_needed(answer: Answer) -> bool:
     scenario = answer.base.system
-    has_guessed_limit = any(is_guessed(each.machine, "rate") for each in scenario.nodes.values())
     has_guess = scenario.assumptions or scenario.guesses or _has_estimates(scenario)
-    return bool(answer.original.metrics and (has_guess or has_guessed_limit))
+    return bool(answer.original.metrics and (has_guess or name_guessed_rates(scenario)))
 
 
 GUESSES = Step(

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator, Sequence
 
 from netsim.analysis.answer.capacity_range import CAPACITY_RANGE
+from netsim.analysis.answer.failure_guesses import FAILURE_GUESSES
 from netsim.analysis.answer.figures import FIGURES, REQUESTED_FIGURES
 from netsim.analysis.answer.guesses import GUESSES
 from netsim.analysis.answer.max_load import MAX_LOAD
@@ -52,6 +53,7 @@ STEPS = (
     GUESSES,
     *MATRIX_STEPS,
     REDUNDANCY,
+    FAILURE_GUESSES,
     MAX_LOAD,
     CAPACITY_RANGE,
     FINAL_STATE,

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.experiment.evidence import find_worst, take_until_failure
+from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.needs import Need
+from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import SPARES
 from netsim.analysis.goals.spares import NPlus, explain_outcome, iter_n_plus, list_nodes_down
 from netsim.core.messages import message
@@ -15,19 +19,24 @@ from netsim.scenario.goals import Goals
 from netsim.scenario.thresholds import Threshold, parse_thresholds
 
 
-def _list_thresholds(answer: Answer) -> list[Threshold]:
-    return [each for each in parse_thresholds(answer.base.system) if each.kind == "redundancy"]
+def _list_thresholds(base: Experiment) -> list[Threshold]:
+    return [each for each in parse_thresholds(base.system) if each.kind == "redundancy"]
 
 
 def _run(answer: Answer) -> None:
-    for threshold in _list_thresholds(answer):
-        answer.redundancy_checks.append(_decide(answer, threshold))
+    for check in decide_redundancy(answer.runner, answer.base):
+        answer.redundancy_checks.append(check)  # An interruption keeps those that are decided.
 
 
-def _decide(answer: Answer, threshold: Threshold) -> ThresholdResult:
+def decide_redundancy(runner: Runner, base: Experiment) -> Iterator[ThresholdResult]:
+    """Yield the check of each threshold on the redundancy."""
+    return (_decide(runner, base, threshold) for threshold in _list_thresholds(base))
+
+
+def _decide(runner: Runner, base: Experiment, threshold: Threshold) -> ThresholdResult:
     goals = Goals().include([threshold])
     spares = NPlus(goals.n_plus, goals.accept, goals.spine_down, goals.zone_down)
-    found = take_until_failure(iter_n_plus(answer.runner, spares, answer.base, SPARES))
+    found = take_until_failure(iter_n_plus(runner, spares, base, SPARES))
     if all(evidence.point_status == "pass" for evidence in found):
         return build_verdict(threshold, "pass", None)
     worst = find_worst(found[::-1])
@@ -44,6 +53,6 @@ def _decide(answer: Answer, threshold: Threshold) -> ThresholdResult:
 REDUNDANCY = Step(
     name="thresholds",
     need=Need.VERDICT,
-    is_needed=lambda answer: bool(_list_thresholds(answer)),
+    is_needed=lambda answer: bool(_list_thresholds(answer.base)),
     run=_run,
 )

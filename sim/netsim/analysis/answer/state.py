@@ -20,11 +20,12 @@ from netsim.analysis.failures.thresholds import has_matrix_thresholds
 from netsim.analysis.recommend.load import CapacityLimit
 from netsim.analysis.recommend.matrix_rows import RowProblem
 from netsim.core.cause import Cause
+from netsim.core.messages import Message
 from netsim.core.missing_parts import contain_errors
 from netsim.results.schema.failure_matrix import FailureImpact
 from netsim.results.schema.sizing import Sizing
 from netsim.results.schema.summary import StepName, Summary
-from netsim.results.schema.thresholds import ThresholdResult
+from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.results.sizing import size_node_groups
 from netsim.simulation.runner.work import RunSize
 
@@ -51,6 +52,8 @@ class Answer:
         rows: The figures that improve it.
         rows_by_service: Its rows for the loss of a node, unless that is simulated.
         redundancy_checks: The thresholds on the redundancy that are decided.
+        failure_guess: If a guess decides the thresholds on simulated failures, their status with
+            its other value, and the reason that names it.
         advice: The result of each search for a recommendation.
         further_advice: Functions that each seek alternatives to one.
         searched_rows: The problems of rows that have had a search, with their runs at that time.
@@ -73,6 +76,7 @@ class Answer:
     rows: MatrixRefinement | None = None
     rows_by_service: list[FailureImpact] = field(default_factory=list)
     redundancy_checks: list[ThresholdResult] = field(default_factory=list)
+    failure_guess: tuple[Status, Message] | None = None
     advice: dict[Hashable, Advice] = field(default_factory=dict)
     further_advice: list[Callable[[], None]] = field(default_factory=list)
     searched_rows: dict[RowProblem, int] = field(default_factory=dict)

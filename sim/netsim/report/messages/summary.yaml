@@ -2,6 +2,7 @@
 approximated_policy: The {{ policy }} setting of {{ caller }} is not modeled, and can change the max load and the effect of failures.
 unsearched_thresholds: The max load is not limited by {{ thresholds | listed(limit=3) }}, because that depends on events or gets no worse with more load.
 kernel_costs: The kernel's work for each packet sets this limit, and differs between machines. netsim calibrate measures yours.
+guessed_limit: The max load rests on the guess that {{ claim }}. Measure the rate, and state it with `{{ option }}`.
 low_precision: To save time, few loads were tested; --effort full narrows the interval.
 at_peak: >-
   Workload "{{ workload }}" varies over time and is counted
