@@ -52,7 +52,7 @@ outputs:
 runs:
   using: composite
   steps:
-    - uses: actions/setup-python@v5
+    - uses: actions/setup-python@v6
       with:
         python-version: ${{ inputs.python-version }}
     - name: Install netsim
@@ -65,7 +65,7 @@ runs:
         python -c 'from netsim.core.cache_dir import get_cache_root; print(f"dir={get_cache_root()}")' \
           >> "$GITHUB_OUTPUT"
     - name: Restore earlier runs
-      uses: actions/cache@v4
+      uses: actions/cache@v5
       with:
         path: ${{ steps.cache.outputs.dir }}/runs # Only data. The folders next to it hold machine code.
         key: netsim-runs-${{ runner.os }}-${{ github.job }}-${{ github.sha }}
