@@ -22,6 +22,7 @@ SLOW_REQUESTS = {
     "load.users.connection": "new",
     "thresholds": ["failure_matrix.update.web.failed_requests < 3"],
 }
+PROXY = "services.outer-proxy.software"
 STOP = "services.web.image.shutdown_time"
 
 
@@ -37,6 +38,21 @@ def test_guessed_stop_passes_no_update(tmp_path, values, status, keys):
     result = update_web(tmp_path, values)
 
     assert (result.status, name_keys(result)) == (status, keys)
+
+
+@pytest.mark.parametrize(
+    ("values", "status", "keys"),
+    [({}, "inconclusive", {PROXY}), ({PROXY: "traefik"}, "fail", set())],
+)
+def test_guessed_proxy_fails_no_update(tmp_path, values, status, keys):
+    """Traefik polls the tasks, and so calls stopped ones. A proxy that calls the VIP does not."""
+    labels = "labels: [traefik.enable=true, traefik.http.services.web.loadbalancer.server.port=80]"
+    web = CHECKED.replace("ports: ['80:80'], ", "").replace("replicas: 2", f"replicas: 2, {labels}")
+
+    result = run_stack(tmp_path, [web], SLOW_REQUESTS | {STOP: "drain"} | values, load_rps=10)
+
+    assert (result.status, name_keys(result)) == (status, keys)
+    assert any(row.fails_threshold for row in result.summary.failure_matrix) == (status == "fail")
 
 
 def test_guess_that_cannot_be_tried_withholds_a_threshold_on_failures(tmp_path, monkeypatch):

@@ -146,6 +146,8 @@ class Answer:
         assumptions = (*summary.assumptions, *describe_uses(uses))
         # These come last, because recommendations refer to the other rows by their position.
         rows = (*summary.failure_matrix, *self.rows_by_service)
+        if self.failure_guess:  # A row fails no threshold that a guess decides.
+            rows = tuple(row.model_copy(update={"fails_threshold": False}) for row in rows)
         return summary.model_copy(update={"assumptions": assumptions, "failure_matrix": rows})
 
     def update(self, **values: object) -> None:
