@@ -83,6 +83,8 @@ def inject(lab: Lab, fault: FaultSpec) -> None:
         run_script("shell", node, command)
         return
     begin, end = {
+        "crash": (f"crash {node}", f"boot {node}"),
+        "freeze": (f"freeze {node}", f"thaw {node}"),
         "steal": (f"freeze {node}", f"thaw {node}"),
         "link_down": (
             f"run ip link set tap{node} nomaster",
