@@ -1,6 +1,6 @@
-"""Incidents of `netsim run --event`, on the stack in tests/data/swarm_lab/incidents.
+"""Incidents of `netsim run --event`, on the stacks in tests/data/swarm_lab/incidents.
 
-Usage: python -m validation.swarm_lab.incidents predict|measure CASE...
+Usage: python -m validation.swarm_lab.incidents predict|measure first|later CASE...
 
 `predict` adds the missing cases to `predicted.json`. `measure` performs the cases in turn under one
 load, and appends a line for each to `measured.jsonl`.
@@ -37,22 +37,29 @@ from validation.swarm_lab.lab import (
 from validation.swarm_lab.load import Client, NodeBalancer
 from validation.swarm_lab.recordings import read_trials
 
-FOLDER = Path(__file__).parents[2] / "tests" / "data" / "swarm_lab" / "incidents"
-CASES: dict[str, str] = yaml.safe_load((FOLDER / "cases.yaml").read_text())
+DATA_DIR = Path(__file__).parents[2] / "tests" / "data" / "swarm_lab" / "incidents"
+#: The second was predicted after the model had been corrected for the miss in the first.
+FOLDERS = [DATA_DIR / "first", DATA_DIR / "later"]
 #: A workload is served if the requests of this period have succeeded, and no later one has failed.
 QUIET_S = 5.0
 
 
-def predict(case: str) -> dict[str, float]:
+def read_event(folder: Path, case: str) -> str:
+    """Return the value of `--event` for a case."""
+    return str(yaml.safe_load((folder / "cases.yaml").read_text())[case])
+
+
+def predict(folder: Path, case: str) -> dict[str, float]:
     """Return the failed requests of each workload, as the replay of the incident counts them."""
-    result = netsim.run(FOLDER / "scenario.yaml", events=[CASES[case]], effort="verdict")
+    events = [read_event(folder, case)]
+    result = netsim.run(folder / "scenario.yaml", events=events, effort="verdict")
     runs = result.manifest.runs
     return {name: each.failed / runs for name, each in result.workload_metrics.items()}
 
 
-def read_failed(case: str) -> dict[str, list[int]]:
+def read_failed(folder: Path, case: str) -> dict[str, list[int]]:
     """Return each workload's failed requests in the trials of a case."""
-    trials = (each for each in read_trials(FOLDER) if each["case"] == case)
+    trials = (each for each in read_trials(folder) if each["case"] == case)
     return group_by_key(item for trial in trials for item in trial["failed"].items())
 
 
@@ -93,9 +100,9 @@ def _runs_all_tasks(lab: Lab) -> bool:
     return expected == actual and lab.has_converged()
 
 
-def perform_trial(lab: Lab, clients: Mapping[str, Client], case: str) -> dict[str, Any]:
-    """Cause the fault of a case, and count the requests that fail, by the second of their start."""
-    (fault,) = replace_events(lab.model.scenario, [CASES[case]], NetworkDriverValidator).faults
+def perform_trial(lab: Lab, clients: Mapping[str, Client], event: str) -> dict[str, Any]:
+    """Cause an event, and count the requests that fail, by the second of their start."""
+    (fault,) = replace_events(lab.model.scenario, [event], NetworkDriverValidator).faults
     stalls = count_stalled_joins()
     event_s = time.time()
     inject(lab, fault.model_copy(update={"at": 0}))
@@ -105,7 +112,6 @@ def perform_trial(lab: Lab, clients: Mapping[str, Client], case: str) -> dict[st
         for name, client in clients.items()
     }
     return {
-        "case": case,
         "has_stalled_join": count_stalled_joins() > stalls,
         "observed_s": round(time.time() - event_s, 1),
         "failed": {name: len(each) for name, each in failed.items()},
@@ -117,30 +123,31 @@ def perform_trial(lab: Lab, clients: Mapping[str, Client], case: str) -> dict[st
     }
 
 
-async def measure(lab: Lab, cases: Sequence[str]) -> None:
+async def measure(lab: Lab, folder: Path, cases: Sequence[str]) -> None:
     """Perform some cases, and save their trials. The end of one is the warm-up of the next."""
     clients = create_clients(lab)
     traffic = asyncio.gather(*(each.run() for each in clients.values()), return_exceptions=True)
     await asyncio.to_thread(wait_until_served, lab, clients)
     for case in cases:
-        trial = await asyncio.to_thread(perform_trial, lab, clients, case)
-        with (FOLDER / "measured.jsonl").open("a") as file:
-            print(json.dumps(trial), file=file)
+        trial = await asyncio.to_thread(perform_trial, lab, clients, read_event(folder, case))
+        with (folder / "measured.jsonl").open("a") as file:
+            print(json.dumps({"case": case} | trial), file=file)
     traffic.cancel()
     await asyncio.gather(traffic, return_exceptions=True)
 
 
 def main() -> None:
     """Predict or measure the cases on the command line."""
-    (command, *cases) = sys.argv[1:]
-    path = FOLDER / "predicted.json"
+    (command, name, *cases) = sys.argv[1:]
+    folder = DATA_DIR / name
+    path = folder / "predicted.json"
     predicted = json.loads(path.read_text()) if path.exists() else {}
-    predicted |= {case: predict(case) for case in dict.fromkeys(cases) if case not in predicted}
+    predicted |= {x: predict(folder, x) for x in dict.fromkeys(cases) if x not in predicted}
     path.write_text(json.dumps(predicted, indent=1) + "\n")
     if command == "measure":
-        with start_lab(build_model(netsim.load(FOLDER / "scenario.yaml"))) as lab:
-            lab.deploy(FOLDER / "stack.yml")
-            asyncio.run(measure(lab, cases))
+        with start_lab(build_model(netsim.load(folder / "scenario.yaml"))) as lab:
+            lab.deploy(folder / "stack.yml")
+            asyncio.run(measure(lab, folder, cases))
 
 
 if __name__ == "__main__":

@@ -192,7 +192,9 @@ cause:
     meaning: A task was killed while it still had requests.
     fix: Increase `stop_grace_period`, which helps from the next deployment on.
   daemon_stop:
-    meaning: A stopping dockerd killed a task after 10 s, whatever its `stop_grace_period` is.
+    meaning: >-
+      A stopping dockerd killed a task after 10 s, whatever its `stop_grace_period` is. Responses through a VIP or the
+      routing mesh are lost from the start of the stop.
     fix: Drain the node first.
   undetected_node:
     meaning: >-

@@ -102,8 +102,8 @@ old_grace_period: >-
   the process is killed after its old {{ grace_period_s | duration }} (the longer stop_grace_period helps only from
   the next deployment on)
 daemon_stop: >-
-  a stopping dockerd kills the process after {{ timeout_s | duration }}, whatever its stop_grace_period is
-  (drain the node first)
+  a stopping dockerd takes the task out of Swarm's load balancers at once, and kills it after {{ timeout_s | duration }},
+  whatever its stop_grace_period is (drain the node first)
 two_copies: >-
   two copies of {{ service }} ran at once for {{ duration_s | duration }}, which can corrupt or split its data, because
   {{ reason }}

@@ -394,6 +394,25 @@ def is_reply_too_late(tables: ConntrackState, flow_id: int, wait_ps: int, now_ps
     return flow.state == STATE_UNTRACKED and flow.nat_port_pool_id != 0
 
 
+def has_entry_gone_with_backend(tables: ConntrackState, flow_id: int, now_ps: int) -> bool:
+    """Return whether IPVS has expired an open connection's entry, because its backend was removed.
+
+    Nothing then translates the server's packets, so the client gets neither a reply nor a reset.
+    The incidents of validation/swarm_lab show that.
+    """
+    if not tables.has_destination_changes:
+        return False
+    flow = tracked_flow_at(tables, flow_id)
+    if flow.state != STATE_ESTABLISHED:
+        return False
+    balancer = balancer_at(tables, flow.balancer_id)
+    if balancer.is_plain_nat or balancer.keeps_entries_of_removed_backends:
+        return False
+    apply_due_destination_changes(tables, flow.balancer_id, now_ps)
+    is_removed = not dest_at(tables, flow.dest_id).flags & DEST_FLAG_AVAILABLE
+    return is_removed and balancer.expire_nodest_conn != 0
+
+
 def end_connection(tables: ConntrackState, flow_id: int, now_ps: int, closed_by: int) -> None:
     """Close a connection. Its entries remain until they time out.
 

@@ -46,7 +46,10 @@ from netsim.simulation.dataplane.handlers.cpu.threads import (
     schedule_periodic_work,
     start_cpu_work,
 )
-from netsim.simulation.dataplane.handlers.devices.conntrack import track_server_reset
+from netsim.simulation.dataplane.handlers.devices.conntrack import (
+    is_backend_removed,
+    track_server_reset,
+)
 from netsim.simulation.dataplane.handlers.devices.link_faults import is_skb_inside_node
 from netsim.simulation.dataplane.handlers.devices.link_queue import dequeue_transmitted_skbs
 from netsim.simulation.dataplane.handlers.devices.nic_rx import dequeue_processed_skbs
@@ -340,7 +343,8 @@ def break_server_connections(
     `target` is a task's server ID or an external host, as in `route_cache.get_target_node`.
 
     `server_socket_state` is `ServerSocketState.RESET` if the process has exited, so that its kernel
-    sends RST. It is `ServerSocketState.SILENT` if the task's address no longer responds.
+    sends RST. It is `ServerSocketState.SILENT` if the task's address no longer responds. A
+    client that waits gets no RST either if its IPVS has removed the task.
     """
     for index in range(len(conn_ids)):
         conn_id = ConnectionId(conn_ids[index])
@@ -354,7 +358,9 @@ def break_server_connections(
             is_affected = host_id == FIRST_EXTERNAL_TARGET - target and conn.handshake_rtt_ps > 0
         if not is_affected:
             continue
-        if server_socket_state == ServerSocketState.SILENT:
+        is_awaited = conn.app.server_request_phase != ServerRequestPhase.IDLE
+        is_unheard = is_awaited and is_backend_removed(run, conn)
+        if server_socket_state == ServerSocketState.SILENT or is_unheard:
             conn.server_socket_state = ServerSocketState.SILENT
         elif (
             conn.app.server_request_phase == ServerRequestPhase.RESPONSE_WRITTEN
@@ -363,7 +369,7 @@ def break_server_connections(
             conn.server_socket_state = ServerSocketState.CLOSING
         elif conn.server_socket_state < ServerSocketState.RESET:
             conn.server_socket_state = ServerSocketState.RESET
-            if conn.app.server_request_phase != ServerRequestPhase.IDLE:
+            if is_awaited:
                 track_server_reset(run, conn_id)
             send_reset(run, conn_id, conn.entity_key)
 

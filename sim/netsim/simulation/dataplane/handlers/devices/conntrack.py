@@ -204,6 +204,12 @@ def has_flow_expired(run: RunState, conn: ConnectionRow, silent_ps: Ps) -> bool:
     return is_reply_too_late(tables, conn.flow_id, silent_ps, run.now_ps)
 
 
+def is_backend_removed(run: RunState, conn: ConnectionRow) -> bool:
+    """Return whether a server's packets are lost, because the client's IPVS has dropped it."""
+    tables = conntrack_state_at(run.conntrack_tables_address)
+    return conn.flow_id >= 0 and steps.has_entry_gone_with_backend(tables, conn.flow_id, run.now_ps)
+
+
 def close_flow(run: RunState, conn: ConnectionRow, closed_by: int) -> None:
     """Let a flow's entries and ports expire. `closed_by` is a `CLOSED_*` constant.
 

@@ -32,7 +32,10 @@ from netsim.simulation.dataplane.handlers.application.servers.workers import (
 from netsim.simulation.dataplane.handlers.application.tls import compute_and_record_tls_cpu_ps
 from netsim.simulation.dataplane.handlers.application.workloads.datagrams import finish_datagram
 from netsim.simulation.dataplane.handlers.cpu.threads import start_cpu_work
-from netsim.simulation.dataplane.handlers.devices.conntrack import has_flow_expired
+from netsim.simulation.dataplane.handlers.devices.conntrack import (
+    has_flow_expired,
+    is_backend_removed,
+)
 from netsim.simulation.dataplane.handlers.devices.routing import get_connection_routes
 from netsim.simulation.dataplane.handlers.engine import primitives
 from netsim.simulation.dataplane.handlers.engine.draws import draw_duration_ps, draw_uniform
@@ -60,6 +63,7 @@ from netsim.simulation.dataplane.tables import (
     EMPTY_ROUTE,
     TCP,
     AttemptKind,
+    RequestAttempt,
     RunState,
     ServerRow,
 )
@@ -314,6 +318,14 @@ def respond_on_new_worker(run: RunState, attempt_id: AttemptId) -> None:
     send_response(run, attempt_id)
 
 
+def find_why_response_is_lost(run: RunState, attempt: RequestAttempt) -> int:
+    """Return the `Reason` why IPVS has no entry for a response, if it has none."""
+    conn = run.connections[attempt.connection_id]
+    if has_flow_expired(run, conn, run.now_ps - attempt.server_arrived_at_ps):
+        return Reason.LATE_RESPONSE
+    return Reason.IPVS_EXPIRED if is_backend_removed(run, conn) else Reason.NONE
+
+
 def send_response(run: RunState, attempt_id: AttemptId) -> None:
     """Write the response to the socket. A failed request gets an empty error response."""
     attempt = run.attempts[attempt_id]
@@ -340,8 +352,9 @@ def send_response(run: RunState, attempt_id: AttemptId) -> None:
     if run.connections[conn_id].is_closed:
         push_release_worker_operation(run, attempt_id)
         return
-    if has_flow_expired(run, run.connections[conn_id], run.now_ps - attempt.server_arrived_at_ps):
-        attempt.failure_reason = Reason.LATE_RESPONSE  # The client is not notified.
+    reason = find_why_response_is_lost(run, attempt)
+    if reason:
+        attempt.failure_reason = reason  # The client is not notified.
         push_release_worker_operation(run, attempt_id)
         return
     size_bytes = (

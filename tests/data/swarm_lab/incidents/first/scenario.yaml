@@ -6,8 +6,8 @@ runs: 10
 warmup: 30s
 swarm: {engine: "28.5"}
 nodes:
-  manager: {count: 1, role: manager, hostnames: [node-1], cores: 1, kernel: "6.12", profile: ../guest.yaml}
-  worker: {count: 2, hostnames: [node-2, node-3], cores: 1, kernel: "6.12", profile: ../guest.yaml, boot_time: 2s}
+  manager: {count: 1, role: manager, hostnames: [node-1], cores: 1, kernel: "6.12", profile: ../../guest.yaml}
+  worker: {count: 2, hostnames: [node-2, node-3], cores: 1, kernel: "6.12", profile: ../../guest.yaml, boot_time: 2s}
 outside: {rtt: 1ms, load_balancer: {nodes: manager}}
 services:
   proxy:
