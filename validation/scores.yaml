@@ -270,6 +270,16 @@ scores:
     largest_miss: 567 instead of 285, after a freeze
     command: python -m validation.swarm_lab.faults measure CASE
     hardware: guests
+  - what: Failed requests in a replayed incident
+    kind: failover
+    lab: validation/swarm_lab
+    agree: 17
+    cases: 18
+    blind: true
+    tolerance: 1.5x of the mean of two trials
+    largest_miss: 35 instead of 61 long requests, in a restart of dockerd. That was among the first 9, and the others followed its fix
+    command: python -m validation.swarm_lab.incidents measure STACK CASE
+    hardware: guests
   - what: Updates after the patch of `netsim fix`
     kind: patches
     lab: validation/swarm_lab

@@ -15,6 +15,7 @@ import time
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from pathlib import Path
+from statistics import fmean
 from typing import Any
 
 import yaml
@@ -35,7 +36,7 @@ from validation.swarm_lab.lab import (
     wait_until,
 )
 from validation.swarm_lab.load import Client, NodeBalancer
-from validation.swarm_lab.recordings import read_trials
+from validation.swarm_lab.recordings import MAX_FACTOR, read_trials
 
 DATA_DIR = Path(__file__).parents[2] / "tests" / "data" / "swarm_lab" / "incidents"
 #: The second was predicted after the model had been corrected for the miss in the first.
@@ -61,6 +62,11 @@ def read_failed(folder: Path, case: str) -> dict[str, list[int]]:
     """Return each workload's failed requests in the trials of a case."""
     trials = (each for each in read_trials(folder) if each["case"] == case)
     return group_by_key(item for trial in trials for item in trial["failed"].items())
+
+
+def agrees(predicted: float, trials: Sequence[int]) -> bool:
+    """Return whether a count is within the lab's factor of the mean of some trials."""
+    return 1 / MAX_FACTOR <= predicted / fmean(trials) <= MAX_FACTOR
 
 
 def create_clients(lab: Lab) -> dict[str, Client]:

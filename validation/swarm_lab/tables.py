@@ -9,7 +9,7 @@ from pathlib import Path
 from statistics import fmean
 
 from tools.tables import format_table, write_table
-from validation.swarm_lab import faults
+from validation.swarm_lab import faults, incidents
 from validation.swarm_lab.counters import read_counters, simulate_counters
 from validation.swarm_lab.recordings import Comparison, Row, compare, is_close, read_trials
 
@@ -136,12 +136,26 @@ def format_faults() -> str:
     return format_table(["Case", *names], rows)
 
 
+def format_incidents() -> str:
+    """Return the predictions and the trials of `incidents`, with a row for each workload."""
+    rows = []
+    for folder in incidents.FOLDERS:
+        for case, predicted in json.loads((folder / "predicted.json").read_text()).items():
+            event = f"`{incidents.read_event(folder, case)}`"
+            for name, trials in incidents.read_failed(folder, case).items():
+                is_miss = not incidents.agrees(predicted[name], trials)
+                text = _mark(f"{predicted[name]:.0f}", is_miss=is_miss)
+                rows.append((folder.name, event, name, text, ", ".join(map(str, trials))))
+    return format_table(("Stack", "Event", "Workload", "Predicted", "Measured"), rows)
+
+
 def publish() -> None:
     """Replace the tables in the lab's README."""
     tables = {
         "matrix": format_matrix(STACKS),
         "later": format_matrix(LATER_STACKS),
         "faults": format_faults(),
+        "incidents": format_incidents(),
         "fixes": format_fixes(STACKS),
         "patches": format_patches(),
         "counters": format_counters(DATA_DIR / "devices"),

@@ -10,6 +10,7 @@ import pytest
 
 from netsim.analysis.inputs.loading import loads
 from netsim.core.grouping import sum_by_key
+from netsim.core.time_units import PS_PER_S
 from netsim.results.impact.outcome import measure_client_impact
 from netsim.scenario.safety import has_two_writers
 from tests.simulation.controlplane.messages import assert_contains_message
@@ -55,9 +56,23 @@ def count_failed(scenario: str) -> dict[str, float]:
 def test_stopping_dockerd_kills_a_task_after_ten_seconds(verb: str, grace: str) -> None:
     scenario = EXPORTS.replace("GRACE", grace) + f"faults: [{{at: 35s, {verb}: worker-1}}]"
 
-    # Of the 30 requests in progress, 10 end in time. The 15 later ones find no task.
-    assert sum(count_failed(scenario).values()) == pytest.approx(20 + 15, abs=1)
-    assert "daemon_stop" in count_failed(scenario)
+    # An older kernel still passes responses: of the 30 requests in progress, 10 end in time. The
+    # 15 later ones find no task.
+    failed = count_failed(scenario.replace("role: manager", "role: manager, kernel: '5.4'"))
+    assert sum(failed.values()) == pytest.approx(20 + 15, abs=1)
+    assert "daemon_stop" in failed
+
+
+def test_stopping_dockerd_loses_all_responses_through_ipvs_without_a_reset() -> None:
+    scenario = EXPORTS.replace("GRACE", "2m").replace("duration: 50s", "duration: 80s")
+
+    (record,) = simulate_runs(scenario + "faults: [{at: 35s, restart_daemon: worker-1}]", 1)
+
+    # As in the incidents of validation/swarm_lab, the 30 requests in progress wait in vain.
+    counts = record.workloads["jobs"].started_and_failed_by_outage_bucket
+    buckets = round(35 * PS_PER_S / record.workloads["jobs"].outage_bucket_duration_ps)
+    assert counts[:buckets, 1].sum() == pytest.approx(30, abs=1)
+    assert "reset" not in {x.error for each in record.failures for x in each.samples}
 
 
 def test_event_counts_the_requests_that_began_in_the_warmup() -> None:
