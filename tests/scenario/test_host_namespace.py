@@ -17,6 +17,15 @@ containers:
 load:
   posts: {from: host-1, to: app, rate: 1/s}
 """
+UNPUBLISHED = """netsim: 1
+nodes: {host: {count: 2}}
+containers:
+  app: {node: host-1, networks: [host], calls: [{to: "localhost:6379"}]}
+  cache: {node: host-1, networks: [host], image: "redis:7"}
+load:
+  posts: {from: host-1, to: "localhost:8000", rate: 1/s}
+  reads: {from: host-1, to: "127.0.0.1:6379", rate: 1/s}
+"""
 
 
 def list_stages(sender: str, to: str) -> list[str]:
@@ -51,3 +60,26 @@ def test_what_the_namespace_cannot_reach_is_refused(
         loads(SCENARIO, overrides=overrides)
 
     assert [each.code for each in error.value.problems] == [code]
+
+
+def test_host_network_is_reached_at_localhost_without_a_published_port() -> None:
+    model = build_model(loads(UNPUBLISHED))
+
+    (call,) = model.scenario.containers["app"].calls
+    posts, reads = model.scenario.load.values()
+    assert [each.to.name for each in (call, posts, reads)] == ["cache", "app", "cache"]
+    assert trace(model, "host-1", reads.to) == trace(model, "host-1", "cache")
+
+
+@pytest.mark.parametrize(
+    "overrides",
+    [
+        {"containers.cache.node": "host-2"},
+        {"containers.cache.networks": ["bridge"]},
+        {"containers.app.calls[0].to": "localhost:5432"},
+        {"containers.cache.image": "example/other", "containers.cache.software": "none"},
+    ],
+)
+def test_unpublished_port_needs_one_container_that_can_have_it(overrides: dict) -> None:
+    with pytest.raises(ScenarioError):
+        loads(UNPUBLISHED, overrides=overrides)

@@ -10,6 +10,7 @@ from dataclasses import replace
 
 from netsim.scenario.calls import ClientSpecT, get_endpoint_spec, replace_targets, transform_clients
 from netsim.scenario.problems import PathTuple
+from netsim.scenario.programs import identify_endpoint
 from netsim.scenario.schema.root import Scenario
 from netsim.scenario.schema.targets import Target
 from netsim.scenario.schema.work import LOCALHOST
@@ -110,11 +111,30 @@ def is_loopback_target(scenario: Scenario, target: Target) -> bool:
     return bool(_LOOPBACK_PATTERN.fullmatch(target.host)) and target.host not in scenario.endpoints
 
 
+def _find_host_listener(scenario: Scenario, sender: str, port: int | None) -> str | None:
+    """Return the container on the host network of a sender's node that has an unpublished port.
+
+    That is the one whose program is known to use the port, or else the only one that could.
+    """
+    if not port or list_port_publishers(scenario, port):
+        return None
+    node = getattr(scenario.containers.get(sender), "node", sender)
+    ports = {
+        name: identify_endpoint(scenario, name).facts.get("default_port")
+        for name, spec in scenario.containers.items()
+        if spec.networks == ("host",) and spec.node == node and name != sender
+    }
+    known = [name for name, each in ports.items() if each == port]
+    listeners = known or [name for name, each in ports.items() if each is None]
+    return listeners[0] if len(listeners) == 1 else None
+
+
 def resolve_loopback_targets(scenario: Scenario) -> Scenario:
     """Return a scenario in which each loopback target is what its sender's namespace reaches.
 
     For a node, every spelling becomes `localhost:PORT`. For a task on the host network, it becomes
-    the port's owner at `localhost`. Validation reports those that are left.
+    the port's owner at `localhost`. A container on the host network publishes nothing, so it is
+    addressed by its name. Validation reports the targets that are left.
     """
 
     def resolve(_: PathTuple, sender: str, client: ClientSpecT) -> ClientSpecT:
@@ -123,6 +143,8 @@ def resolve_loopback_targets(scenario: Scenario) -> Scenario:
     def localize(sender: str, target: Target) -> Target:
         if not (is_loopback_target(scenario, target) and is_in_host_namespace(scenario, sender)):
             return target
+        if listener := _find_host_listener(scenario, sender, target.port):
+            return replace(target, name=listener, port=None)
         target = replace(target, name=LOCALHOST)
         if sender in scenario.node_names():
             return target
