@@ -11,11 +11,11 @@ from netsim.analysis.inputs.loading import loads
 from netsim.core.cause import Cause, CauseCode
 from netsim.core.messages import message
 from netsim.report.presentation.causes import describe_causes
-from netsim.report.presentation.failure_matrix import describe_outcome
+from netsim.report.presentation.failure_matrix import describe_consequence, describe_outcome
 from netsim.report.presentation.matrix_figures import format_failures
 from netsim.results.figures.failures import list_services_that_await_activation
 from netsim.results.schema.failure_matrix import FailureImpact, Screening
-from tests.report.text.sample_results import make_matrix_row
+from tests.report.text.sample_results import make_matrix_row, make_result
 
 PINNED_AUDIT_LOG = """netsim: 1
 duration: 10s
@@ -92,3 +92,17 @@ def test_only_a_service_without_another_node_waits_for_the_end_of_a_drain() -> N
 
     assert list_services_that_await_activation([crash, drain]) == ["db"]
     assert list_services_that_await_activation([crash]) == []
+
+
+@pytest.mark.parametrize("failed", [40, 5100])
+@pytest.mark.parametrize(
+    "fields", [{}, {"method": "approximate"}, {"doubts": [message("no_change.minor")]}]
+)
+def test_closing_line_qualifies_a_count_as_its_row_does(failed: int, fields: dict) -> None:
+    result = make_result({"failure_matrix": [make_matrix_row("worker-1", 9, failed, **fields)]})
+    (row,) = result.summary.failure_matrix
+
+    _, effect = describe_consequence(result, row)
+
+    assert effect.startswith(format_failures(row, {}).value)
+    assert effect[0].isdigit() == (not fields)

@@ -72,6 +72,23 @@ def test_first_row_is_answered_before_a_later_one_that_loses_jobs(
     assert ("service0" in view.recommendations[0].flags) == (expected == "recommendation")
 
 
+@pytest.mark.parametrize(
+    ("found", "is_claimed"),
+    [
+        ({"cures": [1]}, True),
+        ({"reason": message("no_change.minor")}, True),
+        ({"untested_cure": {"title": make_change(0)["title"], "set": {"runs": "3"}}}, False),
+    ],
+)
+def test_heading_claims_a_simulation_only_if_every_cure_had_one(
+    found: dict[str, Any], *, is_claimed: bool
+) -> None:
+    result = make_answer([7, 0], [make_problem(0, **found), make_problem(7, cures=[0])])
+
+    assert build_run_view(result).is_all_advice_simulated == is_claimed
+    assert ("RECOMMENDATIONS (" in render_run(result)) == is_claimed
+
+
 def list_sentences(screen: str) -> list[str]:
     """Return the sentences and cells of a screen. Only a nearly full line continues in the next."""
     joined = re.sub(r"(?<=[^\n]{85})\n +(?=[a-z(\"\d])", " ", screen)

@@ -6,8 +6,8 @@ difference: "{{ subject }} {{ new }} (with {{ old_releases }}: {{ old }})"
 no_difference: No known difference in behavior between these releases affects this scenario.
 newer: Docker Engine {{ release }} is simulated as {{ newest }}, the newest release that netsim knows.
 fixed_later: >-
-  With Docker {{ release }}, {{ subject }} {{ current }}.
-  From Docker {{ fixed_in }} on, they {{ fixed }}.
+  With Docker {{ release }}, {{ subject }} {{ current }},
+  but {{ fixed }} from Docker {{ fixed_in }} on.
 
 # Known defects. The effects come from data/engine_defects.yaml.
 defect: "With Docker Engine {{ releases | listed }}, {{ effect }}."

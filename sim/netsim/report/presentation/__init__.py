@@ -20,6 +20,7 @@ from netsim.report.presentation.recommendations import (
     describe_data_loss_hint,
     describe_recommendation,
     find_first_answer,
+    is_all_advice_simulated,
     list_recommendation_notes,
     list_untried_changes,
 )
@@ -92,6 +93,7 @@ def build_run_view(result: ResultData) -> RunView:
         untried_changes=list_untried_changes(result),
         recommendation_notes=list_recommendation_notes(result),
         first_answer=find_first_answer(result),
+        is_all_advice_simulated=is_all_advice_simulated(result),
         recommendations=[describe_recommendation(result, x) for x in summary.recommendations],
         assumptions=[capacity.describe_assumption(each) for each in summary.estimates],
         assumption_notes=[

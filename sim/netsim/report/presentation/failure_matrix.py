@@ -33,6 +33,7 @@ from netsim.report.presentation.matrix_figures import (
     format_failures_by_place,
     format_lasting_share,
     name_work,
+    qualify_figure,
 )
 from netsim.report.presentation.phases import add_longest_phase, list_longest_phases
 from netsim.report.presentation.phrases import format_seconds, round_to_two_digits, to_sentence
@@ -184,21 +185,21 @@ def describe_consequence(result: ResultData, row: FailureImpact) -> tuple[str, s
         return condition, f"{name_work(row)} fail"
     if row.result == Outcome.OVERLOADED and not failed:
         return condition, "the swarm stays overloaded"
-    about = "" if row.has_interval and failed < 100 else "about "
+    qualifier = qualify_figure(row)
     if row.duration_s > STANDARD_FAULT_S and failed:
         count = round(round_to_two_digits(row.projected_failures))
-        return condition, f"about {count:,} {name_work(row)} fail per {STANDARD_FAULT_S} s"
+        return condition, f"{qualifier}{count:,} {name_work(row)} fail per {STANDARD_FAULT_S} s"
     if row.has_lasting_failures and row.result != Outcome.UNFINISHED:
         count = round(round_to_two_digits(row.projected_failures))
-        return condition, f"about {count:,} {name_work(row)} fail in 30 minutes"
-    if is_lower_bound(row) or row.doubts:
-        about = "at least "
+        return condition, f"{qualifier}{count:,} {name_work(row)} fail in 30 minutes"
+    if is_lower_bound(row):
+        qualifier = "at least "
     noun = name_work(row, failed)
     effects = {
         0: f"no requests fail{' in its first steps' * (row.method == 'partial')}",
         1: f"1 {noun} fails",
     }
-    return condition, effects.get(failed, f"{about}{failed:,} {noun} fail")
+    return condition, effects.get(failed, f"{qualifier}{failed:,} {noun} fail")
 
 
 def _describe_lasting_errors(result: ResultData, row: FailureImpact) -> str:

@@ -69,14 +69,14 @@ def format_error_duration(row: FailureImpact) -> ImpactFigure:
     if (row.failed.value or 0) > MAX_NEGLIGIBLE_FAILURES:
         return _NO_FIGURE if row.doubts else ImpactFigure("sporadic", "(under 1% fail)")
     is_unknown = is_lower_bound(row) or row.doubts
-    return _NO_FIGURE if is_unknown else ImpactFigure(f"{_about(row)}0 s", "")
+    return _NO_FIGURE if is_unknown else ImpactFigure(f"{qualify_figure(row)}0 s", "")
 
 
 def format_failures(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]) -> ImpactFigure:
     """Return how much work fails in 30 minutes, such as `4,800`, or `120,000 (33%)` if it lasts."""
     is_extended = is_lower_bound(row) or row.duration_s > STANDARD_FAULT_S
     if is_extended and row.projected_failures and row.method in ("simulated", "approximate"):
-        text = _about(row) + _format_count(row.projected_failures)
+        text = qualify_figure(row) + _format_count(row.projected_failures)
         if share := format_lasting_share(row, workloads):
             return ImpactFigure(f"{text} ({share})", "")
         if not is_lower_bound(row):
@@ -92,7 +92,7 @@ def format_failures(row: FailureImpact, workloads: Mapping[str, WorkloadMetrics]
     if row.method == "partial" and not count_failures(row):
         return ImpactFigure(f"0 in {format_steps(row)}", "")
     if not row.failed.value:
-        return ImpactFigure(f"{_about(row)}0", "")
+        return ImpactFigure(f"{qualify_figure(row)}0", "")
     if not (count_failures(row) or row.doubts):
         return ImpactFigure("under 1", "")
     figure = _format_estimate(row, row.failed, _format_count)
@@ -125,7 +125,8 @@ def _name_place(place: Place) -> str:
     return f"{WORK_NOUNS.get(place.kind, place.kind)}s of {place.caller or place.name}"
 
 
-def _about(row: FailureImpact) -> str:
+def qualify_figure(row: FailureImpact) -> str:
+    """Return the words before a row's figure. One from plain runs has none, although rounded."""
     if row.doubts:
         return "at least "
     return "about " if row.method == "approximate" else ""

@@ -91,6 +91,14 @@ def find_first_answer(result: ResultData) -> AnswerKind:
     return "recommendation"
 
 
+def is_all_advice_simulated(result: ResultData) -> bool:
+    """Return whether there are recommendations, and no cure beside them that had no run."""
+    problems = list_simulated_problems(result.summary)
+    has_untested = any(each.untested_cure and not each.reason for each in problems)
+    has_other_advice = has_untested or describe_data_loss_hint(result)
+    return bool(result.summary.recommendations) and not has_other_advice
+
+
 def list_recommendation_notes(result: ResultData) -> list[str]:
     """Say why the verdict or the worst failure has no recommendation, or that none is needed."""
     texts = _explain_open_problems(result)

@@ -381,6 +381,7 @@ class RunView(NamedTuple):
         untried_changes: The changes that have a veto, each with its reason.
         recommendation_notes: Why the verdict or the worst failure has no recommendation.
         first_answer: Which of these lists begins with the answer to the worst problem.
+        is_all_advice_simulated: Whether the heading above both lists may say so.
         recommendations: The simulated changes, those for the largest harm first.
         assumptions: The assumed inputs, the most influential first.
         assumption_notes: Sentences on assumptions that are not values, such as an added proxy.
@@ -417,6 +418,7 @@ class RunView(NamedTuple):
     untried_changes: list[str]
     recommendation_notes: list[str]
     first_answer: AnswerKind
+    is_all_advice_simulated: bool
     recommendations: list[RecommendationView]
     assumptions: list[AssumptionRow]
     assumption_notes: list[str]

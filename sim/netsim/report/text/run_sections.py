@@ -215,7 +215,7 @@ def _build_sizing_section(sizing: SizingView, *, verbose: bool) -> TextSection:
 
 def _build_recommendations_section(view: RunView, *, verbose: bool) -> TextSection:
     blocks = list(_list_recommendations(view, verbose=verbose))
-    scope = "simulated" if view.recommendations else ""
+    scope = "simulated" if view.is_all_advice_simulated else ""
     # If inputs are unknown, the risks at the top of the report already say this.
     if not view.data_loss_hint or view.unknowns:
         # A first entry that solves nothing, or too little, is followed by one that does.
@@ -225,7 +225,11 @@ def _build_recommendations_section(view: RunView, *, verbose: bool) -> TextSecti
             "Recommendations", scope, blocks, min_paragraphs=1 + is_open, is_protected=True
         )
     return TextSection(
-        "Recommendations", "", [view.data_loss_hint, *blocks], min_paragraphs=2, is_protected=True
+        "Recommendations",
+        scope,
+        [view.data_loss_hint, *blocks],
+        min_paragraphs=2,
+        is_protected=True,
     )
 
 
