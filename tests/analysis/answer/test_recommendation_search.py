@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from types import SimpleNamespace
 from typing import Any
 from unittest import mock
@@ -113,6 +114,22 @@ def test_search_that_the_budget_ends_keeps_the_last_step_that_it_can_describe() 
 
     assert [each.set for each in summary.recommendations] == [{"seed": "2"}]
     assert summary.problems[0].untested_cure is None
+
+
+def test_partial_result_without_the_matrix_has_no_advice_on_its_rows() -> None:
+    answer = start_answer()
+    answer.verdict = [mock.Mock(metrics=None)]
+    series = mock.Mock()
+    answer.matrix = mock.Mock(list_rows=lambda: [(None, series)])
+    for source, key, row in (("thresholds", "seed", None), ("failure_matrix", "runs", series)):
+        problem = Problem(source=source, harm=HarmLevel.BRIEF_OUTAGE)
+        answer.advise(source, Advice(problem, [make_fix(key)], row))
+
+    partial = replace(answer, matrix=None).build_summary()
+
+    assert len(answer.summary.recommendations) == 2
+    assert [each.source for each in partial.problems] == ["thresholds"]
+    assert [each.set for each in partial.recommendations] == [{"seed": "2"}]
 
 
 def test_problem_lists_the_changes_that_have_a_veto() -> None:
