@@ -10,6 +10,7 @@ import pytest
 import netsim
 from netsim.analysis.inputs.loading import loads
 from netsim.core.cause import Cause
+from netsim.core.messages import message
 from tests.helpers import REPO_ROOT, load_scenario_text
 from tools.examples import EXAMPLE_FILES
 
@@ -61,6 +62,20 @@ def get_shares(causes: tuple[Cause, ...]) -> dict[str, float]:
 )
 def test_full_queue_is_blamed_on_what_holds_it(overrides: dict[str, Any], expected: str) -> None:
     assert get_shares(run_chain(overrides).summary.causes)[expected] > 0.95
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_optional", [True, False])
+@pytest.mark.parametrize("fault", ["crash: back-1", "degrade_task: db.1, delay: 60s"])
+def test_hang_of_an_optional_call_names_the_full_workers(fault: str, *, is_optional: bool) -> None:
+    call = f"{{to: db, timeout: 500ms, optional: {is_optional}}}"
+    overrides = {"services.web.calls": f"[{call}]", "faults": f"[{{at: 2s, {fault}}}]"}
+
+    text = run_chain(overrides).failovers[0].cause.message
+
+    assert (text.code == "impact.optional_call") == is_optional
+    if is_optional:
+        assert text.params["queue"] == message("impact.workers_of", service="web")
 
 
 @pytest.mark.sample(every=4)

@@ -267,6 +267,8 @@ def test_cause_mentions_what_affects_a_quarter_of_its_requests() -> None:
     assert [describe(n, is_backlog=True) for n in (24, 25)] == [plain, "impact.left_backlog"]
     assert [describe(n, queue=text) for n in (24, 25)] == [plain, "impact.tied_up"]
     assert describe(50, "cpu", queue=text) == plain
+    behind_optional = [describe(n, "degraded_task", queue=text, is_optional=True) for n in (24, 25)]
+    assert behind_optional == [plain, "impact.optional_call"]
 
 
 def test_waiting_has_a_cause_if_half_of_the_requests_stalled_for_one() -> None:

@@ -139,6 +139,8 @@ low_throughput: {traits: [queue], proposals: *overload}
 high_latency: {traits: [queue], proposals: *overload}
 # It also precedes the cause of requests that wait for a busy resource during an event.
 unserved: {traits: [overload], proposals: [start_first, one_at_a_time, call_timeouts, no_retries, spare_replicas, nodes]}
+# Only for a wait for an optional call that has filled a queue.
+optional_call: {proposals: [optional_timeouts]}
 # Only for an update that must lose nothing: any such update, and that of a service with one task.
 update: {proposals: [start_first, one_at_a_time]}
 restart: {proposals: [retry_until_restarted]}

@@ -104,6 +104,7 @@ changes:
   change.client_options: {manual: application}
   change.connection_keepalive: {manual: application}
   change.call_timeouts: {side_effects: [change.callers_hang], manual: application}
+  change.optional_timeout: {side_effects: [change.more_fallbacks], manual: application}
   change.no_retries: {side_effects: [change.retry_budget], manual: application}
   change.retries: {side_effects: [change.must_be_idempotent], manual: clients}
   change.retry_until_restarted: {side_effects: [change.must_be_idempotent], manual: application}

@@ -76,13 +76,21 @@ def list_least_loaded_groups(scenario: Scenario) -> list[set[str]]:
 
 
 @cached_for_any_load
-def list_awaited_endpoints(scenario: Scenario, workload: str) -> Set[str]:
+def list_optional_endpoints(scenario: Scenario, workload: str) -> Set[str]:
+    """Return the endpoints that a workload's requests wait for only through an optional call."""
+    required = list_awaited_endpoints(scenario, workload, with_optional=False)
+    return list_awaited_endpoints(scenario, workload) - required
+
+
+def list_awaited_endpoints(
+    scenario: Scenario, workload: str, *, with_optional: bool = True
+) -> Set[str]:
     """Return the sender of a workload, and the endpoints that its requests can wait for."""
     graph = get_call_graph(scenario)
 
     def follow(name: str) -> Iterator[str]:
         for call in graph.calls_by_caller.get(name, ()):
-            if call.spec.wait:
+            if call.spec.wait and (with_optional or not call.spec.optional):
                 yield from call.callees
                 yield from call.consumers if _waits_for_consumers(scenario, call.spec) else ()
 

@@ -135,6 +135,26 @@ def test_only_calls_without_a_timeout_get_one() -> None:
 
 
 @pytest.mark.parametrize(
+    ("call", "wait", "expected"),
+    [
+        ("optional: true, timeout: 2s", "0s", ["100ms"]),
+        ("optional: true", "60ms", ["300ms"]),  # Four times the usual time, rounded up.
+        ("optional: true, timeout: 200ms", "60ms", []),
+        ("timeout: 2s", "0s", []),
+    ],
+)
+def test_optional_call_gets_a_timeout_that_its_usual_response_meets(
+    call: str, wait: str, expected: list[str]
+) -> None:
+    web = f"{{ports: ['80:80'], calls: [{{to: api, {call}}}]}}"
+    services = f"{{web: {web}, api: {{work: {{io_wait: {wait}}}}}}}"
+
+    changes = propose("optional_timeouts", services=services)
+
+    assert changes == [{"web.calls[0].timeout": each} for each in expected]
+
+
+@pytest.mark.parametrize(
     ("faults", "expected"), [(CRASH, [{"load.users.timeout": "1s"}]), ("[]", [])]
 )
 def test_users_who_could_wait_forever_after_a_fault_get_a_timeout(

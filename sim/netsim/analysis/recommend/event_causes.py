@@ -78,12 +78,15 @@ def propose_for_silent_connections(
 def list_causes_of_hangs(records: Iterable[RunRecord]) -> list[tuple[str, str]]:
     """Return the causes that the calls which got no answer would have after a crash.
 
-    Their callers cannot tell a task that is gone from one that is frozen or cut off.
+    Their callers cannot tell a task that is gone from one that is frozen or cut off. An optional
+    call does its harm by waiting, whatever is wrong with its callee.
     """
     failures = [each for run in records for each in run.failures]
     stale = {name for each in failures for name in each.unanswered_callees}
     dead = {name for each in failures for name in each.silent_callees}
+    optional = [("optional_call", "")] if any(each.is_optional for each in failures) else []
     return [
+        *optional,
         *(("stale_backends", name) for name in sorted(stale)),
         *(("dead_connection", name) for name in sorted(dead)),
     ]

@@ -60,6 +60,8 @@ timeout: >-
   raise the timeout of {% if callee %}calls from {{ client }} to {{ callee }}{% else %}workload "{{ client }}"{% endif %}
   to {{ new_s | duration }} instead of {{ old_s | duration }}
 call_timeouts: add a {{ timeout_s | duration }} timeout to the calls made by {{ callers | listed }}
+optional_timeout: let {{ caller }} give up its optional call to {{ callee }} after {{ timeout_s | duration }}
+more_fallbacks: A slower response then gets the fallback too.
 retries: >-
   let clients in the "{{ workloads | join('", "') }}" {{ "workloads" if workloads[1:] else "workload" }} retry up to {{ retries }} times
 tcp_keepalive: >-

@@ -4,6 +4,7 @@ other_nodes: >-
   {{ cause }}, and likewise for {{ nodes | length | plural("other node") if nodes[2:] else nodes | listed }}
 other_links: '{{ cause }}, and likewise for {{ count | plural("other link") }}'
 tied_up: "{{ cause }}, which tied up {{ queue }}"
+optional_call: "waiting for an optional call tied up {{ queue }}, because {{ cause }}"
 left_backlog: "{{ cause }}, which left a backlog"
 abandoned_work: >-
   {{ cause }}, {{ "which left a backlog of abandoned requests at " ~ service
@@ -48,7 +49,7 @@ tied_connection: >-
 degraded_task: requests went to the degraded task {{ task }}
 hung_calls: "{{ caller }} kept waiting for the calls that it had made while {{ service }} was degraded"
 slow_external: requests timed out while calls to the external service {{ service }} were unanswered
-degraded_external: requests needed the external service {{ service }}, which did not respond normally
+degraded_external: the external service {{ service }} did not respond normally
 
 # Callers that lag behind.
 stale_task_list: >-

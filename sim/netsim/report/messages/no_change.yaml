@@ -15,7 +15,7 @@ pinned: >-
   {%- endif %}
 not_only_managers: More managers are not enough. {{ reason }}
 external: No setting of Docker makes {{ where }} respond. Cache its responses, or give the calls a fallback.
-degraded: Only a fallback in its callers keeps requests from failing while {{ where }} is degraded.
+degraded: Only a fallback after a short timeout in its callers keeps requests from failing while {{ where }} is degraded.
 no_image: Pull the images in advance, or run a registry mirror. netsim does not simulate either.
 by_hand: No setting repairs {{ where }}. An operator must restart or rejoin it.
 slow_writes: Keep a majority of the managers close together, with fast disks and links without loss.

@@ -202,6 +202,9 @@ def _describe(losses: Sequence[Loss]) -> Message:
     text = first[0].failure.cause.message
     if others and _sum(others[0]) >= limit and others[0][0].failure.cause.message != text:
         return message("impact.both", first=text, second=others[0][0].failure.cause.message)
+    optional = [each for each in losses if each.failure.is_optional]
+    if _sum(optional) >= limit:
+        return message("impact.optional_call", cause=text, queue=optional[0].failure.queue)
     is_backlog = _sum(each for each in losses if each.failure.is_backlog) >= limit
     abandoned = [each for each in losses if each.failure.abandoned_at]
     if _sum(abandoned) >= limit:

@@ -63,6 +63,7 @@ class FailedRequests(NamedTuple):
         workload: The name of the workload.
         cause: The root cause.
         queue: The workers or the pool for which they waited while that reason held others up.
+        is_optional: Whether that reason is behind an optional call, so `queue` is what failed them.
         counts: By outage bucket: the failed requests, and then the columns of
             `WorkloadRecord.stalls_by_outage_bucket`. Empty buckets are left out.
         samples: One of the requests after each fault or operation.
@@ -100,6 +101,7 @@ class FailedRequests(NamedTuple):
     unanswered_callees: tuple[str, ...] = ()
     timer_ps: int = 0
     from_warmup: int = 0
+    is_optional: bool = False
 
     @property
     def grows_with_load(self) -> bool:

@@ -74,6 +74,7 @@ PROPOSALS_BY_PLACE: dict[str, Callable[[Scenario, str], Iterator[ScenarioChange]
     "round_robin": client_settings.propose_round_robin,
     "retry_until_restarted": callers.propose_retries_until_restarted,
     "call_timeouts": callers.propose_call_timeouts,
+    "optional_timeouts": callers.propose_short_optional_timeouts,
     "no_retries": callers.propose_no_retries,
     "retries": callers.propose_client_retries,
     "restart_policy": services.propose_unlimited_restarts,

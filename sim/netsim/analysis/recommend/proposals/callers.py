@@ -17,8 +17,8 @@ from netsim.analysis.recommend.change import (
 from netsim.analysis.recommend.load_generator import list_variants
 from netsim.core.grouping import group_by_key
 from netsim.core.messages import message
-from netsim.core.time_units import PS_PER_S
-from netsim.core.units import MAX_EVENT_RATE_PER_S
+from netsim.core.time_units import PS_PER_MS, PS_PER_S
+from netsim.core.units import MAX_EVENT_RATE_PER_S, format_exact_duration
 from netsim.scenario.call_graph import get_call_graph, iter_endpoint_calls, list_callers_of
 from netsim.scenario.problems import PathTuple
 from netsim.scenario.programs import identify_endpoint
@@ -116,6 +116,28 @@ def propose_call_timeouts(scenario: Scenario, where: str) -> Iterator[ScenarioCh
         timeout_s = max(get_proposed("call_timeout_s"), needed_s)
         step = message("change.call_timeouts", callers=_list_owners(group), timeout_s=timeout_s)
         yield from propose_settings(scenario, dict.fromkeys(group, f"{timeout_s}s"), step)
+
+
+def propose_short_optional_timeouts(scenario: Scenario, _: str) -> Iterator[ScenarioChange]:
+    """Propose that optional calls give up soon, because each holds a worker while it waits."""
+    step_ps = get_proposed("optional_timeout_ms") * PS_PER_MS
+    changes = []
+    for path, name, call in iter_endpoint_calls(scenario):
+        if not (call.optional and call.wait):
+            continue
+        needed_ps = TIMEOUT_INCREASE_FACTORS[0] * estimate_response_ps(scenario, path)
+        new_ps = step_ps * max(1, math.ceil(needed_ps / step_ps))
+        if call.timeout is None or new_ps < call.timeout:
+            step = message(
+                "change.optional_timeout",
+                caller=name,
+                callee=call.to.label,
+                timeout_s=new_ps / PS_PER_S,
+            )
+            values = {(*path, "timeout"): format_exact_duration(new_ps)}
+            changes += propose_settings(scenario, values, step)
+    if changes:
+        yield join_changes(changes)
 
 
 def propose_longer_timeout(cause: Diagnosis) -> Iterator[ScenarioChange]:

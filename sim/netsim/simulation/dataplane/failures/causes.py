@@ -45,7 +45,7 @@ def name_failure(failure: Failure) -> NamedFailure:
         named = named._replace(abandoned_at=server.task.endpoint)
     if failure.row.queue_reason in (Reason.NONE, failure.row.reason):
         return named
-    return named._replace(queue=_describe_queue(failure))
+    return named._replace(queue=_describe_queue(failure), is_optional=failure.has_fallback)
 
 
 def _explain_recorded_reason(failure: Failure) -> NamedFailure:

@@ -116,6 +116,11 @@ class Failure:
         is_silent = self.frozen_node or self.row.reason in _SILENT_REASONS
         return bool(is_silent and self.call.server)
 
+    @property
+    def has_fallback(self) -> bool:
+        """Whether the request would have done without the answer of the call that went wrong."""
+        return self.call.callee in self.names.optional_endpoints[self.workload]
+
     def blame(
         self,
         code: CauseCode,

@@ -199,6 +199,7 @@ class FailureLog:
                     workload=root.workload,
                     cause=cause,
                     queue=root.queue,
+                    is_optional=root.is_optional,
                     counts=_sum_counts([tallies[key] for key in keys]),
                     samples=self._select_samples(run, rows, event_times_s),
                     client_setting=root.client_setting,

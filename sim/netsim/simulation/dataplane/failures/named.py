@@ -36,6 +36,7 @@ class NamedFailure(NamedTuple):
     is_indirect: bool = False
     abandoned_at: str = ""
     timer_ps: int = 0
+    is_optional: bool = False
 
     @property
     def is_congestion(self) -> bool:

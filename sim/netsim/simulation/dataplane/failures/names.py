@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Set
 from functools import cached_property
 from itertools import groupby, islice
 from typing import NamedTuple
@@ -12,6 +12,7 @@ from netsim.network.model.names import parse_task_name
 from netsim.network.stage import StageExecutionContext
 from netsim.results.records.latency_components import LATENCY_COMPONENTS
 from netsim.scenario.call_graph import iter_clients
+from netsim.scenario.open_load import list_optional_endpoints
 from netsim.scenario.problems import format_key_path
 from netsim.scenario.schema.load import WorkloadSpec
 from netsim.scenario.schema.targets import Target, TargetGroup
@@ -76,6 +77,12 @@ class RowNames:
             for caller in (path[1], source):
                 paths.setdefault((caller, spec.to), format_key_path(path))
         return paths
+
+    @cached_property
+    def optional_endpoints(self) -> dict[str, Set[str]]:
+        """For each workload, the endpoints that it reaches only through an optional call."""
+        scenario = self.topology.model.scenario
+        return {name: list_optional_endpoints(scenario, name) for name in scenario.workloads}
 
     def get_task_name(self, server_id: int) -> str:
         """Return the name of a task, or "" for an external host or an unused address."""
