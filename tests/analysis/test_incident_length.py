@@ -10,6 +10,7 @@ from netsim.analysis.answer.incident import replay_incident
 from netsim.analysis.inputs.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.network.build import build_model
+from tests.known_misses import known_miss
 
 PINNED = """netsim: 1
 runs: 2
@@ -43,6 +44,8 @@ load:
   users: {from: outside, to: "proxy:80", rate: 2/s, connection: new, timeout: 5s}
 """
 UPDATE = "update={api: {force: true}}"
+#: A sixth of the requests fail at random for 200 s, so 3% of the windows of 20 have no failure.
+RANDOM_ERRORS_SEED = 51
 
 
 def replay(scenario, *events, **overrides):
@@ -186,7 +189,7 @@ def test_outcome_and_count_depend_on_neither_the_length_nor_the_start(seed):
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("seed", range(30))
+@pytest.mark.parametrize("seed", [*range(30), RANDOM_ERRORS_SEED])
 def test_workload_and_the_services_behind_it_have_one_timeline(seed):
     scenario, event = draw_incident(seed)
 
@@ -201,6 +204,11 @@ def test_workload_and_the_services_behind_it_have_one_timeline(seed):
     assert (web.failed, web.outage_s) == pytest.approx((own.failed_requests, own.outage_s.value))
     # A call starts 20 ms after its request, so about 2% of those of a second move to the next.
     assert api.failed == pytest.approx(own.failed_requests, rel=0.02, abs=1)
-    assert api.outage_s == pytest.approx(own.outage_s.value, abs=2)  # One window of 20 requests.
     differences = [abs(x - y) for x, y in zip(api.error_rate.known, users.known, strict=True)]
     assert fmean(differences) < 0.02
+    same_outage = pytest.approx(own.outage_s.value, abs=2)  # One window of 20 requests.
+    if seed == RANDOM_ERRORS_SEED:
+        reason = "a window without a failure is no outage, and those of the calls begin elsewhere"
+        with known_miss(reason, error=api.outage_s - own.outage_s.value, at_most=2.6):
+            assert api.outage_s == same_outage
+    assert api.outage_s == same_outage
