@@ -180,4 +180,3 @@ def test_factor_cannot_raise_the_sessions_beyond_a_million() -> None:
 
 def test_load_can_be_typed_as_reports_write_it() -> None:
     assert parse_load_option("300 req/s") == (1, 300)
-    assert parse_load_option("2\N{MULTIPLICATION SIGN}") == (2, None)

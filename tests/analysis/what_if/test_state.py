@@ -192,9 +192,10 @@ def test_key_that_only_the_scenario_has_is_edited_there(tmp_path: Path) -> None:
         "services:\n  web: {work: {cpu: 20ms}}\n"
     )
 
-    save(file, Overrides({"services.web.work.cpu": "5ms"}))
+    save(file, Overrides({"services.web.work.cpu": "5ms", "services.web.work.workers": "4"}))
 
-    assert netsim.load(file).services["web"].work.cpu.mean == 5 * 10**9
+    work = netsim.load(file).services["web"].work
+    assert (work.cpu.mean, work.workers) == (5 * 10**9, 4)
 
 
 def test_load_factor_can_be_typed_as_the_page_shows_it(file: Path) -> None:

@@ -122,3 +122,13 @@ def test_network_has_the_same_figure_for_the_busiest_cpu_as_the_summary() -> Non
 
     assert page.count(".network .strip") == 1
     assert page.get_texts(".limit .toned") == [f"{result.bottleneck.utilization.value:.0%}"]
+
+
+@pytest.mark.parametrize(("resource", "count"), [("web.2/cpu_limit", 1), ("worker-1/cpu", 0)])
+def test_figure_of_one_task_is_marked_as_such(resource: str, count: int) -> None:
+    result = simulate("steady")
+    bottleneck = result.bottleneck.model_copy(update={"resource": resource, "tied": ()})
+
+    page = ParsedPage(render_run(result.model_copy(update={"bottleneck": bottleneck})))
+
+    assert page.count(".limit .task") == count

@@ -69,6 +69,32 @@ def test_value_outside_its_range_is_an_error_on_the_page(client: TestClient) -> 
     assert (update["stage"], list(update["errors"])) == ("error", ["nodes.node.count"])
 
 
+def test_tasks_that_fit_no_node_mark_a_control_that_decides_that(client: TestClient) -> None:
+    deciding = {"services.web.replicas": "5", "services.web.ports": "host"}
+
+    *_, update = ask(client, typed={"services.web.work.workers": "4"} | deciding)
+
+    (marked,) = update["errors"]
+    assert (update["stage"], marked in deciding) == ("error", True)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(("name", "is_assumed"), [("stack.yml", True), ("shop.yaml", False)])
+def test_counts_of_a_crash_name_the_load_if_it_is_assumed(
+    scenario_file: Path, monkeypatch: pytest.MonkeyPatch, name: str, *, is_assumed: bool
+) -> None:
+    monkeypatch.setenv("NETSIM_EFFORT", "verdict")
+    server = WhatIfServer(str(scenario_file.with_name(name)))
+    client = TestClient(server.app, ORIGIN, headers={"Origin": ORIGIN})
+
+    updates = ask(client, action=["crash", "node-2"])
+
+    html = {key: part for each in updates for key, part in each.get("html", {}).items()}
+    for key in ("playback", "details"):
+        notes = BeautifulSoup(html[key], "html.parser").select("header small")
+        assert any("assumed load" in each.text for each in notes) == is_assumed
+
+
 @pytest.mark.slow
 def test_answer_says_why_requests_fail_without_replicas(
     client: TestClient, monkeypatch: pytest.MonkeyPatch

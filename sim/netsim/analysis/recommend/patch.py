@@ -130,7 +130,9 @@ class Patcher:
             is_in_stack = bool(editor and editor.defines(path))
             if editor and is_in_stack:
                 needs_stack_edit = self._must_deploy
+                before = dict(texts)
                 self._edit_stack(editor, change, path, text)
+                is_in_stack = self._must_deploy or texts != before
             self._edit_scenario(texts, path, text, only_existing=is_in_stack)
         # A value that only the scenario has describes the application, and deploys nothing.
         if needs_stack_edit and all(texts[x] == earlier.texts[x] for x in self._stack_files):

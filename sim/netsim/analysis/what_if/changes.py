@@ -104,7 +104,9 @@ def find_control_of_problem(problem: Problem, typed: Mapping[str, str]) -> str |
     """Return the path of the changed control that has caused a problem, if one has for certain."""
     if problem.file == "load" or problem.file.startswith("--load"):
         return "load"
-    keys = problem.file.removeprefix("--set "), problem.path
+    keys = [problem.file.removeprefix("--set "), problem.path]
+    if problem.code == "NO_SUITABLE_NODE":  # It names the service, and none of its keys.
+        keys += [f"{problem.path}.ports", f"{problem.path}.replicas"]
     parts = [f"{key}.".replace("[", ".") for key in keys]
     changed = (path for path in typed if path != "load")
     return next((x for x in changed if any(part.startswith(f"{x}.") for part in parts)), None)

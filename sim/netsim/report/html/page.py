@@ -12,6 +12,7 @@ import jinja2
 from markupsafe import Markup
 
 from netsim.core.prices import format_money
+from netsim.network.model.names import parse_resource_name, parse_task_name
 from netsim.network.model.resource_labels import label_busiest
 from netsim.report import messages
 from netsim.report.html.charts import (
@@ -123,6 +124,7 @@ def _create_environment() -> jinja2.Environment:
         timeline=lay_out_timeline,
         money=format_money,
         label_busiest=label_busiest,
+        is_of_task=lambda name: parse_task_name(parse_resource_name(name).place).slot.isdigit(),
         error_label=get_error_label,
         layer_style=get_layer_style,
         gauge_label=LABEL_BY_GAUGE.get,
