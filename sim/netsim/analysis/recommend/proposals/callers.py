@@ -121,7 +121,7 @@ def propose_call_timeouts(scenario: Scenario, where: str) -> Iterator[ScenarioCh
 def propose_short_optional_timeouts(scenario: Scenario, _: str) -> Iterator[ScenarioChange]:
     """Propose that optional calls give up soon, because each holds a worker while it waits."""
     step_ps = get_proposed("optional_timeout_ms") * PS_PER_MS
-    changes = []
+    changes = list[ScenarioChange]()
     for path, name, call in iter_endpoint_calls(scenario):
         if not (call.optional and call.wait):
             continue
