@@ -117,6 +117,14 @@ def test_killed_primary_that_is_back_in_time_keeps_its_role(settings, keys, prom
     assert (getattr(outcome.cause, "code", None) == "data_lost") == is_data_lost
 
 
+def test_lost_data_belongs_to_the_event_that_has_hit_the_primary() -> None:
+    events = operations("at: 1s, update: {db1: {image: v2}}", "at: 1s, scale: {db3: 1}")
+    lab = build(events, settings="failover: 6s, known_by: address").run(12)
+
+    causes = [getattr(each.cause, "code", None) for each in evaluate_recovery_outcomes(lab.swarm)]
+    assert causes == ["data_lost", None]
+
+
 def list_states(lab: ExactSwarm, task: str) -> list[tuple[float, int]]:
     sent = (each for each in lab.sent(CommandKind.MEMBER_STATE) if each.subject == task)
     return [(each.at_ps / PS_PER_S, each.value) for each in sent if each.at_ps > 0]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
 
 import numpy as np
@@ -196,6 +196,17 @@ class FailoverTimeline(SwarmComponent):
         if record not in self._unrecovered:
             self._unrecovered.append(record)
             self._announce_record()
+
+    def find_event_behind(self, lost: Collection[StoredTask]) -> FailoverRecord | None:
+        """Return the latest open event that has hit one of some tasks, or else the latest."""
+        for record in reversed(self.records):
+            hits = (
+                task.node in record.failed_nodes or task.service in record.affected_services
+                for task in lost
+            )
+            if record.is_awaiting_recovery and any(hits):
+                return record
+        return self.records[-1] if self.records else None
 
     def on_two_copies(self, copies: TwoCopies) -> None:
         """Blame the latest event that has affected a data store for running it twice."""

@@ -47,7 +47,7 @@ class MultiPrimarySet(MemberGroup):
         while True:
             yield self._changed
             while lost := self._view.difference(self._list_serving()):
-                self.affected_by = next(reversed(self.failovers.records), None)
+                self.affected_by = self.failovers.find_event_behind(lost)
                 yield from self._stall(lost)
             self._view = set(self._list_serving())
             self._send_member_states()

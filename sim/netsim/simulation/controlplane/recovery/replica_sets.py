@@ -130,7 +130,9 @@ class ReplicaSet(MemberGroup):
             while self.has_primary:
                 yield self._changed
             self.log("primary lost", self.name)
-            self.affected_by = next(reversed(self.failovers.records), None)
+            self.affected_by = self.failovers.find_event_behind(
+                [self.primary] if self.primary else []
+            )
             while not self.has_primary:
                 yield from self._hold_election()
             self.is_stuck = False
