@@ -9,8 +9,9 @@ from unittest.mock import Mock
 import pytest
 
 import netsim
-from netsim.analysis.inputs import import_runs, measured_fit
-from netsim.analysis.inputs.import_runs import fit_imported_scenario, simulate_imported_scenario
+from netsim.analysis import import_runs
+from netsim.analysis.import_runs import fit_imported_scenario, simulate_imported_scenario
+from netsim.analysis.inputs import measured_fit
 from netsim.analysis.inputs.loading import loads
 from netsim.core.units import parse_duration
 from netsim.importers.live.service_times import Anchor

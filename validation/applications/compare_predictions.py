@@ -18,7 +18,7 @@ from statistics import fmean
 from typing import Any
 
 import netsim
-from netsim.analysis.inputs.import_runs import simulate_imported_scenario
+from netsim.analysis.import_runs import simulate_imported_scenario
 from netsim.analysis.inputs.loading import loads
 from netsim.importers.live.importer import import_swarm
 from netsim.importers.live.recording import read_recording

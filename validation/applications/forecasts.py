@@ -21,7 +21,7 @@ from typing import Any
 import numpy as np
 
 import netsim
-from netsim.analysis.inputs.import_runs import remove_client_latency, simulate_imported_scenario
+from netsim.analysis.import_runs import remove_client_latency, simulate_imported_scenario
 from netsim.analysis.inputs.loading import loads
 from netsim.core.time_units import PS_PER_S
 from netsim.importers.live.api_models import ContainerStatsSample

@@ -16,7 +16,7 @@ from pydantic import computed_field
 
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.improvement import MIN_REMOVED_FRACTION
-from netsim.analysis.inputs.import_runs import choose_total_duration_ps
+from netsim.analysis.import_runs import choose_total_duration_ps
 from netsim.analysis.inputs.measured_fit import remove_client_latency
 from netsim.analysis.result_base import AnalysisModel
 from netsim.core.errors import ResultError

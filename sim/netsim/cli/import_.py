@@ -139,7 +139,7 @@ def import_scenario(
 
     source = live.TrafficSource(requests, log_format, prometheus_url)
     if swarm_count:
-        from netsim.analysis.inputs.import_runs import simulate_imported_scenario
+        from netsim.analysis.import_runs import simulate_imported_scenario
 
         imported: ImportedStack | None = import_swarm(
             [live.measure_swarm(hosts, duration, source, quiet=quiet)]
@@ -164,7 +164,7 @@ def import_scenario(
             if not inspected:
                 remove_invalid_calls(imported, loads)
             if traffic is not None:
-                from netsim.analysis.inputs.import_runs import fit_imported_scenario
+                from netsim.analysis.import_runs import fit_imported_scenario
 
                 _set_cpu_times(imported, given.set)  # The waits are fitted to them.
                 apply_traffic(

@@ -9,7 +9,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from netsim.analysis.inputs.import_runs import simulate_imported_scenario
+from netsim.analysis.import_runs import simulate_imported_scenario
 from netsim.analysis.inputs.loading import loads
 from netsim.cli.main import main
 from netsim.importers.live.api_models import (
