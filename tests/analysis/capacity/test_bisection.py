@@ -16,7 +16,7 @@ from netsim.analysis.experiment.stopping import INTERIM_CONFIDENCE_LEVEL
 from netsim.core.stats.intervals import t_quantile
 
 LOADS = SearchSpace(easiest=1e-3, hardest=1e6, tolerance=0.02)
-NODE_COUNTS = SearchSpace(easiest=1000, hardest=1, tolerance=0.0, steps_per_unit=1)
+USERS = SearchSpace(easiest=1, hardest=1000, tolerance=0.0, steps_per_unit=1)
 # The half-width of a confidence interval in standard deviations, by the runs at each checkpoint.
 HALF_WIDTHS = {
     runs: t_quantile((1 + level) / 2, runs - 1) / math.sqrt(runs)
@@ -24,11 +24,11 @@ HALF_WIDTHS = {
 }
 
 
-def make_exact_evaluator(boundary: float, *, larger_values_tend_to_fail: bool = True):
+def make_exact_evaluator(boundary: float):
     """Return an evaluator without noise, for which the boundary itself passes."""
 
     def evaluate(x: float) -> SearchPointVerdict:
-        distance = x / boundary - 1 if larger_values_tend_to_fail else 1 - x / boundary
+        distance = x / boundary - 1
         return SearchPointVerdict("fail" if distance > 0 else "pass", {"p99": -distance})
 
     return evaluate
@@ -64,13 +64,10 @@ def test_exact_boundary_is_bracketed_within_the_tolerance(boundary: float) -> No
 
 @pytest.mark.parametrize("boundary", [1, 2, 3, 7, 8, 9, 31, 500, 999])
 @pytest.mark.parametrize("start", [1, 8, 700])
-def test_integer_search_finds_the_smallest_passing_count(boundary: int, start: int) -> None:
-    evaluate = make_exact_evaluator(boundary, larger_values_tend_to_fail=False)
+def test_integer_search_finds_the_most_users_that_pass(boundary: int, start: int) -> None:
+    result = find_pass_fail_boundary(make_exact_evaluator(boundary), USERS, [start])
 
-    result = find_pass_fail_boundary(evaluate, NODE_COUNTS, [start])
-
-    assert (result.passing_bound, result.failing_bound) == (boundary, boundary - 1 or None)
-    assert result.end_reason == ("found" if boundary > 1 else "all_pass")
+    assert (result.passing_bound, result.failing_bound) == (boundary, boundary + 1)
 
 
 @pytest.mark.parametrize(("boundary", "ending"), [(1e9, "all_pass"), (1e-9, "all_fail")])

@@ -146,11 +146,6 @@ def test_steps_from_a_poor_guess_double() -> None:
     assert points[:5] == pytest.approx([1.1, 1.1**2, 1.1**4, 1.1**8, 1.1**16])
 
 
-def test_too_few_nodes_are_doubled_first() -> None:
-    space = SearchSpace(100, 1, 0, steps_per_unit=1)
-    assert list_points(lambda _: SearchPointVerdict("fail"), space, 5)[0] == 10
-
-
 def test_cliff_does_not_make_interpolation_creep() -> None:
     """A p99 just below its limit, and a collapse, put the straight line next to the pass."""
 

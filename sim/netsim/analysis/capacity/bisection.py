@@ -1,7 +1,7 @@
 """Searches for the boundary between passing and failing points when each evaluation is noisy.
 
-The search brackets the boundary with one passing and one failing point. A load is always decided.
-A count of nodes needs a verdict, and inconclusive ones keep the bracket as wide as the uncertainty.
+The search brackets the boundary with one passing load and a higher one that fails. Inconclusive
+ones keep the bracket as wide as the uncertainty.
 """
 
 from __future__ import annotations
@@ -39,13 +39,13 @@ class SearchPointVerdict(NamedTuple):
 
 
 class SearchSpace(NamedTuple):
-    """The loads or node counts that a search may try.
+    """The loads that a search may try.
 
     Attributes:
-        easiest: The end of the range that is most likely to pass: the least load, or most nodes.
-        hardest: The other end.
+        easiest: The lowest load.
+        hardest: The highest.
         tolerance: The relative width of the bracket at which the search stops.
-        steps_per_unit: If set, points are multiples of its reciprocal. It is 1 for node counts.
+        steps_per_unit: If set, points are multiples of its reciprocal, such as whole users.
     """
 
     easiest: float
@@ -126,17 +126,15 @@ class _Search:
 
     def __init__(self, space: SearchSpace) -> None:
         self.space = space
-        self.sign = 1 if space.easiest <= space.hardest else -1
         self.verdicts: dict[float, SearchPointVerdict] = {}
         self._steps_by_end = Counter[int]()
 
     def list_points(self, *statuses: Status) -> list[float]:
         """Return the points with one of these statuses, the easiest first."""
-        points = (x for x, each in self.verdicts.items() if each.status in statuses)
-        return sorted(points, reverse=self.sign < 0)
+        return sorted(x for x, each in self.verdicts.items() if each.status in statuses)
 
     def is_easier(self, a: float | None, b: float | None) -> bool:
-        return a is None or b is None or self.sign * a < self.sign * b
+        return a is None or b is None or a < b
 
     def get_bracket(self) -> tuple[float | None, float | None]:
         failing = next(iter(self.list_points("fail")), None)
@@ -224,7 +222,7 @@ class _Search:
 
     def _interpolate(self, a: float, b: float) -> tuple[float, str] | None:
         """Return where the first check crosses its limit between two points, and its name."""
-        a, b = sorted((a, b), reverse=self.sign < 0)
+        a, b = sorted((a, b))
         before = self.verdicts[a].margins
         after = self.verdicts[b].margins
         # A check without a margin is met or not, so it crosses in the middle.
