@@ -47,6 +47,17 @@ def apply(file, option, **values):
     return build_model(netsim.load(file, netsim.Overrides(values).merge(plan)))
 
 
+def test_encryption_fits_the_networks_into_a_small_mtu(file):
+    today = build_model(netsim.load(file, {"nodes.manager.nic.mtu": 1450}))
+    variant = apply(file, "encrypted", **{"nodes.manager.nic.mtu": 1450})
+
+    for name in ("back", "ingress"):
+        network = variant.networks[name]
+        assert 1450 - 8 < network.driver.underlay_mtu(network.spec, 1450) <= 1450
+    assert list_steps(today, variant)[-1].params["mtu"] == variant.networks["back"].spec.mtu
+    assert apply(file, "encrypted").networks["back"].spec.mtu is None
+
+
 def test_encryption_includes_the_ingress_network(file):
     networks = apply(file, "encrypted").networks
 
@@ -59,7 +70,7 @@ def test_encryption_includes_the_ingress_network(file):
     [
         ("encrypted", ["allow_esp", "recreate_networks"]),
         ("networks.back.encrypted=true", ["allow_esp", "recreate_networks"]),
-        ("mtu=9000", ["raise_mtu", "recreate_networks"]),
+        ("mtu=9000", ["raise_mtu", "recreate_networks", "network_mtu"]),
         ("host-mode", ["check_entry_nodes"]),
         ("dnsrr", ["resolve_again"]),
         ("scheduler=lc", ["set_scheduler"]),

@@ -19,6 +19,7 @@ from netsim.results.schema.other_work import JobImpact, SessionImpact
 from netsim.results.schema.summary import Capacity, CpuCeiling, ResourceLimit, Summary
 from netsim.results.schema.thresholds import ThresholdResult
 from netsim.scenario.findings import Finding
+from tests.analysis.capacity.trials import make_check
 from tests.analysis.sample_results import scale_samples
 from tests.report.text.sample_results import complete_row
 from tests.results.fake_results import make_result
@@ -431,3 +432,17 @@ def test_finding_is_new_for_another_service_or_if_it_is_more_serious(
 
     assert (len(comparison.new_findings), len(comparison.resolved_findings)) == counts
     assert comparison.regression == bool(counts[0])
+
+
+@pytest.mark.parametrize(
+    ("status", "margin", "is_crossed"),
+    [("inconclusive", -0.05, True), ("fail", -0.5, True), ("pass", 0.1, False)],
+)
+def test_threshold_that_a_change_crosses_is_listed(status, margin, is_crossed) -> None:
+    old = make_check(0.5).model_copy(update={"implicit": None})
+    new = old.model_copy(update={"status": status, "margin": margin})
+    a, b = (make_plain_result().model_copy(update={"thresholds": (x,)}) for x in (old, new))
+
+    crossed = compare_results(a, b).crossed_thresholds
+
+    assert [(each.a, each.b) for each in crossed] == [(old, new)] * is_crossed

@@ -46,6 +46,7 @@ from netsim.analysis.compare.row_diff import (
 )
 from netsim.analysis.compare.summary_diff import (
     MAX_LOAD_METRIC_NAME,
+    list_crossed_thresholds,
     list_failed_thresholds,
     list_max_load_changes,
     list_new_findings,
@@ -161,6 +162,7 @@ def compare_results(
         upgrade=tuple(list_release_differences(a.setup.docker, b.setup.docker)),
         renamed=renames.changed,
         inputs=inputs,
+        crossed_thresholds=tuple(list_crossed_thresholds(a, b, renames)),
         differences=tuple(sorted(differences, key=_get_change_sort_key)),
         new_failures=tuple(dict.fromkeys(failures)),
         new_findings=tuple(list_new_findings(a, b, renames)),

@@ -231,6 +231,7 @@ def _measure_effect(
         for check in variant.result.thresholds
         if check.status == "fail" and check.text not in failing
     )
+    known = {each.code for each in today.result.findings if each.severity != "note"}
     added = list_new_findings(today.result, variant.result, Renames({}))
     causes = variant.result.summary.causes
     still_balanced = list_balanced_services(variant.model)
@@ -249,7 +250,7 @@ def _measure_effect(
         added_stages=_list_own_stages(after_s, before_s),
         removed_stages=_list_own_stages(before_s, after_s),
         new_failures=new_failures,
-        findings=tuple(dict.fromkeys(each.code for each in added)),
+        findings=tuple(dict.fromkeys(each.code for each in added if each.code not in known)),
         failure_cause=causes[0] if causes and new_failures else None,
         bottleneck=None if is_calculated else _find_new_bottleneck(today, variant),
         lost_vips=tuple(x for x in list_balanced_services(today.model) if x not in still_balanced),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.network.model.entities import Model
 
@@ -31,6 +32,11 @@ def _iter_network_steps(today: Model, variant: Model) -> Iterator[Message]:
     if changed:
         has_ingress = variant.ingress_network in changed
         yield message("option.recreate_networks", networks=changed, has_ingress=has_ingress)
+    resized = ((new[x].mtu, x) for x in changed if new[x].mtu and new[x].mtu != old[x].mtu)
+    for mtu, names in group_by_key(resized).items():
+        spec = new[names[0]]
+        outer = variant.networks[names[0]].driver.underlay_mtu(spec, mtu or 0)
+        yield message("option.network_mtu", networks=names, mtu=mtu, option=outer or mtu)
 
 
 def _iter_service_steps(today: Model, variant: Model) -> Iterator[Message]:

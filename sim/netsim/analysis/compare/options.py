@@ -65,13 +65,16 @@ def _change_networks(model: Model, keys_by_network: Mapping[str, Mapping[str, An
 def _plan_encryption(model: Model) -> Plan:
     overlays = _list_overlays(model)
     keys: dict[str, dict[str, Any]] = {}
+    path_bytes = min(node.nic.mtu - node.vpn_header_bytes for node in model.nodes.values())
     for name in overlays:
         spec, driver = model.networks[name].spec, model.networks[name].driver
-        if not spec.encrypted:
-            keys[name] = {"encrypted": True}
-        if not spec.encrypted and spec.mtu:  # The larger packets must still fit.
-            outer_bytes = driver.underlay_mtu(spec, spec.mtu)
-            keys[name]["mtu"] = _fit_mtu(model, name, outer_bytes or spec.mtu, encrypted=True)
+        if spec.encrypted:
+            continue
+        keys[name] = {"encrypted": True}
+        # The larger packets must still fit, and only recreating a network changes its MTU.
+        outer_bytes = driver.underlay_mtu(spec, path_bytes) or path_bytes
+        if spec.mtu or path_bytes < outer_bytes:
+            keys[name]["mtu"] = _fit_mtu(model, name, min(outer_bytes, path_bytes), encrypted=True)
     if not overlays:
         return message("option.no_overlay")
     return _change_networks(model, keys) if keys else message("option.already_encrypted")

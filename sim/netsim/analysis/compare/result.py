@@ -14,6 +14,7 @@ from netsim.core.missing_parts import MissingPart
 from netsim.core.stats.compare import MAX_NEGLIGIBLE_RELATIVE_CHANGE
 from netsim.core.stats.intervals import Estimate, RoundedFloat
 from netsim.results.result import ResultData
+from netsim.results.schema.thresholds import ThresholdResult
 from netsim.results.schema.workloads import LatencyHistogram
 from netsim.scenario.findings import Finding
 
@@ -166,6 +167,13 @@ def _classify_stored_change(change: dict[str, Any]) -> dict[str, Any]:
     }
 
 
+class ThresholdChange(AnalysisModel):
+    """A threshold whose verdict differs, or whose value has crossed its limit."""
+
+    a: ThresholdResult
+    b: ThresholdResult
+
+
 class LatencyProfile(AnalysisModel):
     """A workload's latencies in one result, and the seconds of its p99 by stage."""
 
@@ -187,6 +195,7 @@ class ComparisonData(AnalysisModel):
         upgrade: Relevant differences between the Docker Engine releases, if those differ.
         renamed: The new name of each renamed service, node group or other entry.
         inputs: The scenario keys and options that differ.
+        crossed_thresholds: The thresholds whose verdict or side of the limit differs.
         differences: The changes of all metrics, most important first.
         new_failures: The thresholds that only the second result fails, and the node failures and
             updates from which only the first recovers.
@@ -212,6 +221,7 @@ class ComparisonData(AnalysisModel):
     upgrade: tuple[Message, ...]
     renamed: dict[str, str] = {}
     inputs: tuple[InputChange, ...]
+    crossed_thresholds: tuple[ThresholdChange, ...] = ()
     differences: tuple[MetricChange, ...]
     new_failures: tuple[Message, ...] = ()
     new_findings: tuple[Finding, ...] = ()

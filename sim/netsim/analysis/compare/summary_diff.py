@@ -10,10 +10,11 @@ import math
 from collections.abc import Iterator
 
 from netsim.analysis.compare.matching import Renames
-from netsim.analysis.compare.result import ChangeVerdict, MetricChange
+from netsim.analysis.compare.result import ChangeVerdict, MetricChange, ThresholdChange
 from netsim.analysis.paired import estimate_max_load_ratio
 from netsim.core.messages import Message, message
 from netsim.core.stats.intervals import Estimate
+from netsim.results.impact.outcome import is_missed
 from netsim.results.result import ResultData
 from netsim.results.schema.summary import Summary
 from netsim.scenario.findings import Finding
@@ -91,6 +92,21 @@ def list_failed_thresholds(a: ResultData, b: ResultData, renames: Renames) -> It
             yield message(
                 "analysis.threshold_fails", threshold=threshold.implicit or threshold.text
             )
+
+
+def list_crossed_thresholds(
+    a: ResultData, b: ResultData, renames: Renames
+) -> Iterator[ThresholdChange]:
+    """Yield the stated thresholds whose verdict differs, or that only one of the values meets."""
+    before = {text: x for x in a.thresholds for text in renames.list_spellings(x.text)}
+    for new in b.thresholds:
+        old = before.get(new.text)
+        if (
+            old
+            and not new.implicit
+            and (old.status, is_missed(old)) != (new.status, is_missed(new))
+        ):
+            yield ThresholdChange(a=old, b=new)
 
 
 def list_new_findings(a: ResultData, b: ResultData, renames: Renames) -> list[Finding]:

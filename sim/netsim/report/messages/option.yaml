@@ -22,6 +22,8 @@ recreate_networks: >-
   Remove {{ networks | listed(limit=3) }} and create {{ "them" if networks[1:] else "it" }} again, because Docker cannot
   change a network. {{ "Their" if networks[1:] else "Its" }} services are down meanwhile
   {{- ", and so is every port of the routing mesh" if has_ingress }}.
+network_mtu: >-
+  Create {{ networks | listed(limit=3) }} with com.docker.network.driver.mtu={{ option }}, which gives the containers an MTU of {{ mtu }}.
 check_entry_nodes: >-
   Give the external load balancer a health check, because only nodes with a task of {{ services | listed(limit=3) }}
   accept connections.

@@ -5,7 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from netsim.analysis.compare.diff import is_minor_change
-from netsim.analysis.compare.result import ComparisonData, InputChange, MetricChange
+from netsim.analysis.compare.result import (
+    SIGNIFICANCE_LEVEL,
+    ComparisonData,
+    InputChange,
+    MetricChange,
+)
 from netsim.core.formatting import (
     MISSING_VALUE_TEXT,
     format_count,
@@ -18,6 +23,7 @@ from netsim.core.stats.compare import MAX_NEGLIGIBLE_RELATIVE_CHANGE
 from netsim.report.messages import render
 from netsim.report.presentation.parts import INCOMPLETE, describe_missing_parts
 from netsim.report.presentation.phrases import name_group_nodes
+from netsim.report.presentation.verdict import format_measured_threshold_value
 from netsim.report.text.layout import format_section, format_table, join_sections
 from netsim.report.text.markdown import escape_markdown, format_markdown_list, format_markdown_table
 from netsim.report.text.page import (
@@ -27,7 +33,9 @@ from netsim.report.text.page import (
     replace_node_names,
     shorten_value,
 )
+from netsim.results.impact.outcome import is_missed
 from netsim.results.schema.failure_matrix import LEADER_TARGET
+from netsim.results.schema.thresholds import ThresholdResult
 
 # Limits that apply without `verbose`.
 MAX_CHANGED_INPUTS_SHOWN = 12
@@ -54,6 +62,7 @@ def render_comparison_text(
     hidden_metrics = len(comparison.differences) - len(changes)
     return format_command_output(
         describe_header(comparison),
+        format_section("THRESHOLDS", build_threshold_table(comparison).format()),
         format_section(
             "CHANGED INPUTS",
             format_table([_format_changed_input_row(change) for change in inputs]) or "  none",
@@ -91,10 +100,12 @@ def render_comparison_markdown(comparison: ComparisonData) -> str:
     }
     if counts := [format_count(count, f"more {noun}") for noun, count in hidden.items() if count]:
         notes.append(f"comparison.json has {join_with_conjunction(counts)}.")
+    thresholds = build_threshold_table(comparison)
     title = " → ".join(dict.fromkeys([comparison.a, comparison.b]))
     blocks = (
         f"## netsim compare: {escape_markdown(title)}",
         f"**{word}** {escape_markdown(sentence)}",
+        format_markdown_table(*thresholds) if thresholds.rows else "",
         format_markdown_table(("Input", "Before", "After"), inputs) if inputs else "",
         format_markdown_table(*build_table(comparison, changes)),
         format_markdown_list(notes),
@@ -111,7 +122,31 @@ def describe_header(comparison: ComparisonData) -> str:
     return f"{comparison.a} -> {comparison.b} ({runs})"
 
 
+def build_threshold_table(comparison: ComparisonData) -> FormattedTable:
+    """Build a table of the thresholds that the change crosses."""
+    rows: list[tuple[str, ...]] = [
+        (each.b.text, *(f"{x.status.upper()} {_format_value(x)}" for x in (each.a, each.b)))
+        for each in comparison.crossed_thresholds
+    ]
+    return FormattedTable(("Threshold", "Before", "After"), rows)
+
+
+def _format_value(check: ThresholdResult) -> str:
+    text = format_measured_threshold_value(check.model_copy(update={"status": "pass"}))
+    return "" if check.value is None else text
+
+
 def describe_verdict(comparison: ComparisonData) -> tuple[str, str]:
+    """Return the verdict of a comparison, and first the thresholds that only today's meets."""
+    word, explanation = _decide(comparison)
+    pairs = comparison.crossed_thresholds
+    crossed = [x.b.text for x in pairs if is_missed(x.b) and not is_missed(x.a)]
+    if not crossed or word == INCOMPLETE:
+        return word, explanation
+    return word, f"The change crosses {join_with_conjunction(crossed, limit=2)}. {explanation}"
+
+
+def _decide(comparison: ComparisonData) -> tuple[str, str]:
     """Return the verdict of a comparison and a short explanation of it.
 
     The verdict is PASS without a regression. With one, it is FAIL for a gate, and otherwise DONE.
@@ -234,6 +269,13 @@ def build_table(
 
 
 def _format_interval(change: MetricChange) -> str:
+    """Return the interval of a change, or else the test that has decided against it."""
+    is_apart = (change.relative.low or 0) * (change.relative.high or 0) > 0
+    if change.p_adjusted is not None and change.relative.low is not None:
+        if change.verdict in ("worse", "better") and not is_apart:
+            return f"{change.verdict} in every run"
+        if change.verdict == "unclear" and is_apart:
+            return f"p = {change.p_adjusted:.2f} > {SIGNIFICANCE_LEVEL}"
     low = format_signed_percent(change.relative.low)
     high = format_signed_percent(change.relative.high)
     if change.relative.low is None:

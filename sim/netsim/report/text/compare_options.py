@@ -78,33 +78,32 @@ def describe_header(comparison: OptionComparisonData) -> str:
 
 
 def describe_verdict(comparison: OptionComparisonData) -> tuple[str, str]:
-    """Return DONE, and which options fail a threshold, add a finding or cannot apply."""
+    """Return DONE, and the decision on each option with its cost."""
     if comparison.missing_parts:
         return INCOMPLETE, describe_missing_parts(comparison.missing_parts)
-    sentences = [
-        f"{option.name} fails {join_with_conjunction(option.new_failures, limit=2)}."
-        for option in comparison.options
-        if option.new_failures
-    ]
-    sentences += [
-        f"{option.name} adds {join_with_conjunction(option.findings, limit=2)}."
-        for option in comparison.options
-        if option.findings
-    ]
+    sentences = [_decide(comparison, option) for option in _list_applied(comparison)]
     if comparison.failures:
         failures = join_with_conjunction(comparison.failures, limit=2)
         sentences.insert(0, f"Today's swarm already fails {failures}.")
-    elif not sentences and _list_applied(comparison):
-        sentences.append("No option makes a threshold fail.")
-    harmless = (x for x in _list_applied(comparison) if not (x.new_failures or x.findings))
-    sentences += filter(None, (_state_cost(comparison, each) for each in harmless))
     if refused := [option.name for option in comparison.options if option.reason]:
         sentences.append(f"{join_with_conjunction(refused)} cannot apply.")
     return "DONE", " ".join(sentences)
 
 
+def _decide(comparison: OptionComparisonData, option: OptionEffect) -> str:
+    if option.new_failures:
+        failures = join_with_conjunction(option.new_failures, limit=2)
+        return f"Do not use {option.name}: it fails {failures}."
+    effects = ["makes no threshold fail", _state_cost(comparison, option)]
+    text = " and ".join(filter(None, effects))
+    if not option.findings:
+        return f"You can use {option.name}: it {text}."
+    findings = join_with_conjunction(option.findings, limit=2)
+    return f"Resolve {findings} before you use {option.name}. It {text}."
+
+
 def _state_cost(comparison: OptionComparisonData, option: OptionEffect) -> str:
-    """Return a sentence on the CPUs that an option costs or saves, or "" if that is in doubt."""
+    """Return a clause on the CPUs that an option costs or saves, or "" if that is in doubt."""
     change = option.cpus_change
     if change.value is None or (change.low or 0) * (change.high or 0) <= 0:
         return ""
@@ -112,9 +111,9 @@ def _state_cost(comparison: OptionComparisonData, option: OptionEffect) -> str:
     cpus = f"{_format_cpus(abs(change.value))} of {format_number(comparison.cpus)} CPUs"
     cost = option.monthly_cost_change and option.monthly_cost_change.value
     if not cost:
-        return f"{option.name} {verb} {cpus}."
+        return f"{verb} {cpus}"
     money = format_money(abs(cost), comparison.currency)
-    return f"{option.name} {verb} {cpus} ({'-' if cost < 0 else '+'}{money} a month)."
+    return f"{verb} {cpus} ({'-' if cost < 0 else '+'}{money} a month)"
 
 
 def _format_cpus(cpus: float) -> str:
