@@ -130,6 +130,7 @@ def test_value_far_beyond_its_limit_fails_with_two_runs(tmp_path: Path) -> None:
     errors, *_ = run(tmp_path, THREE_NODES, settings).thresholds
 
     assert errors.low < errors.limit
+    assert errors.reason.code == "threshold_reason.far_beyond"
     assert errors.status == "fail"
 
 

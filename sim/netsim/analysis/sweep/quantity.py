@@ -10,14 +10,14 @@ from netsim.core.prices import parse_price
 from netsim.core.time_units import PS_PER_S
 
 _NUMBER_AND_UNIT_PATTERN = re.compile(r"\s*([-+]?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?)\s*(.*?)\s*")
-# Each parser with the divisor that converts its result to the base unit.
-_UNIT_PARSERS_AND_DIVISORS = (
-    (units.parse_duration, PS_PER_S),
-    (units.parse_bit_rate, 1),
-    (units.parse_size, 1),
-    (units.parse_events_per_second, 1),
-    (units.parse_fraction, 1),
-    (lambda text: parse_price(text).per_h, 1),
+# Each base unit, its parser, and the divisor that converts the result to it.
+_BASE_UNITS = (
+    ("s", units.parse_duration, PS_PER_S),
+    ("bit/s", units.parse_bit_rate, 1),
+    ("bytes", units.parse_size, 1),
+    ("per second", units.parse_events_per_second, 1),
+    ("fraction", units.parse_fraction, 1),
+    ("per hour", lambda text: parse_price(text).per_h, 1),
 )
 
 
@@ -47,7 +47,17 @@ def to_base_unit(value: object) -> float | None:
     number, unit = parts
     if not unit:
         return number
-    for parse, divisor in _UNIT_PARSERS_AND_DIVISORS:
+    for _, parse, divisor in _BASE_UNITS:
         with suppress(units.UnitError):
             return float(parse(value)) / divisor
     return None
+
+
+def name_base_unit(value: str) -> str:
+    """Return the unit of what `to_base_unit` gives, or "" for a plain number or other text."""
+    _, unit = split_quantity(value) or (0.0, "")
+    for name, parse, _ in _BASE_UNITS if unit else ():
+        with suppress(units.UnitError):
+            parse(value)
+            return name
+    return ""

@@ -131,7 +131,9 @@ def _build_pareto_chart(
     sweep: SweepData, front: summaries.ParetoFront, metrics: Sequence[JudgedMetric]
 ) -> Chart:
     is_cost = front.x_metric == PRICE_METRIC
-    x_title, x_scale = ("Cost per month", HOURS_PER_MONTH) if is_cost else ("Throughput (req/s)", 1)
+    currency = next(filter(None, (point.currency for point in sweep.points)), None)
+    cost_title = f"Cost ({currency} a month)" if currency else "Cost a month"
+    x_title, x_scale = (cost_title, HOURS_PER_MONTH) if is_cost else ("Throughput (req/s)", 1)
     limits = {each.name: each.limit for each in metrics}
     latency = JudgedMetric(front.y_metric, "s", limit=limits.get(front.y_metric))
     x_by_point = {each.point.point: x_scale * each.x for each in front.candidates}

@@ -1,4 +1,5 @@
 # Why a threshold is inconclusive, or failed without a measured value.
+far_beyond: the runs differ widely, but it misses the limit by a factor of {{ factor | number }} or more
 limit_in_interval: the limit is inside the 95% confidence interval
 no_baseline: no baseline was given; pass an earlier result with --baseline
 no_samples: the baseline or this result has no samples of {{ metric }}

@@ -93,7 +93,9 @@ def format_measured_threshold_value(threshold: ThresholdResult) -> str:
         for number in (threshold.value, threshold.low, threshold.high)
     )
     interval = "CI" if threshold.run_quantile else "95% CI"
-    has_interval = threshold.low is not None and threshold.high is not None
+    code = threshold.reason.code if threshold.reason else ""
+    is_far = code == "threshold_reason.far_beyond"  # Its interval is not what has decided it.
+    has_interval = threshold.low is not None and threshold.high is not None and not is_far
     details = [
         threshold.worst_match,
         f"in {format_odds(threshold.chance)} deployments" if threshold.chance else None,
@@ -101,13 +103,13 @@ def format_measured_threshold_value(threshold: ThresholdResult) -> str:
         if has_interval and low != high
         else None,
     ]
-    if threshold.reason and threshold.reason.code == "threshold_reason.ongoing_outage":
+    if code == "threshold_reason.ongoing_outage":
         value = f"at least {value}"
     elif threshold.run_quantile:
         value = _describe_time_across_runs(threshold.metric, value, threshold.run_quantile)
     text = f"{value} ({'; '.join(filter(None, details))})" if any(details) else value
-    is_bound = threshold.reason and threshold.reason.code == "threshold_reason.few_requests"
-    if threshold.status != "inconclusive" and not is_bound:
+    is_bound = code == "threshold_reason.few_requests"
+    if threshold.status != "inconclusive" and not (is_bound or is_far):
         return text
     if threshold.more_runs:
         runs = format_count(threshold.more_runs, "more run")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
-from netsim.analysis.sweep.quantity import split_quantity, to_base_unit
+from netsim.analysis.sweep.quantity import name_base_unit, to_base_unit
 from netsim.analysis.sweep.result import VARIANT_PARAMETER, SweepData
 from netsim.analysis.sweep.roles import is_load, is_size, split_path
 from netsim.core.formatting import format_count, format_group_node, format_rps
@@ -53,8 +53,8 @@ class SweepLabels:
         """Return the title of an axis with the numbers of `list_numbers`."""
         texts = self.values[path]
         if not is_load(path):
-            has_unit = any(to_base_unit(x) != (split_quantity(x) or [None])[0] for x in texts)
-            return self.names[path] + (" (in base units)" if has_unit else "")
+            unit = next(filter(None, map(name_base_unit, texts)), "")
+            return self.names[path] + (f" ({unit})" if unit else "")
         if path.endswith(".users"):
             return "Concurrent users"
         is_rate = path != "load" or any("/" in text for text in texts)
