@@ -40,6 +40,7 @@ def set_budget(monkeypatch: pytest.MonkeyPatch, budget_s: float, full_s: float =
         "per_task_s": 0,
         "per_service_s": 0,
         "max_rows_s": 0,
+        "reserve_s": 0,
         "verdict_fraction": 1e12,
     }
     if full_s:

@@ -70,6 +70,7 @@ READERS_BY_NAME = {
     "load_budget_constants": {"experiment/effort.py", "experiment/scheduler.py"},
     "scheduler.work_s": {"progress.py", "run.py"},
     "scheduler.budget_s": {"progress.py", "run.py"},
+    "scheduler.expected_s": {"progress.py"},
 }
 
 

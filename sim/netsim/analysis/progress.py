@@ -31,7 +31,7 @@ class ProgressCallbacks:
         on_compile: Receives the fraction of the engine that is compiled and the estimated seconds
             left. The engine is compiled only on first use.
         on_forecast: Receives the estimated total time in seconds before the first run starts. With
-            a budget, that is the time for all of it, so a small swarm ends sooner.
+            a budget, that is the time for all but its reserve, so a small swarm ends sooner.
         on_partial_result: Receives the result so far: once after the runs, and again whenever
             `summary.capacity` changes. That is final once it `is_confirmed`.
         on_estimate: Receives the demand model's figures before anything is simulated.
@@ -100,7 +100,7 @@ class ProgressTracker:
 
     @property
     def _total_s(self) -> float:
-        return max(self._scheduler.budget_s or 0.0, self._verdict_s)
+        return max(self._scheduler.expected_s, self._verdict_s)
 
     def _report(self, fraction: float) -> None:
         self._reported = max(self._reported, fraction)

@@ -326,6 +326,7 @@ class OpenRun:
         precision = rule.describe_precision(original) if original.batches else None
         is_cut_short = rule.early_precision and (precision or not original.batches)
         runs = None if is_cut_short else max(original.runs, rule.runs)
+        rows = self.answer.rows
         return {
             "command": self._command.model_copy(update={"runs": runs}),
             "precision": precision,
@@ -333,7 +334,7 @@ class OpenRun:
             "totals": Totals(runs=runner.runs, events=runner.events),
             "work_s": runner.scheduler.work_s,
             "budget_s": runner.scheduler.budget_s,
-            "open_work_s": runner.scheduler.open_work_s,
+            "open_work_s": runner.scheduler.estimate_rest_s(rows.estimate_rest_s() if rows else 0),
         }
 
 

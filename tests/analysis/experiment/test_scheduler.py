@@ -197,3 +197,14 @@ def test_full_effort_begins_with_the_budget_of_quick_which_grows_with_the_swarm(
     assert quick.limits_s == full.limits_s[:1]
     assert quick.limits_s[0] < plan_budget("quick", large).limits_s[0] < 600
     assert plan_budget("verdict", small).limits_s == (math.inf,)
+
+
+def test_reserve_is_left_to_what_the_answer_needs_most() -> None:
+    row, doubt = Runs("row", Need.OUTAGE, 30), Runs("doubt", Need.DOUBT, *[5] * 9)
+    rows = Runs("rows", Need.OUTAGE, 30, 30)
+
+    cheap, _ = schedule(Budget((100,), reserve_s=50), row, doubt)
+    costly, _ = schedule(Budget((100,), reserve_s=50), rows)
+
+    assert (cheap.work_s, cheap.expected_s) == (45, 50)
+    assert (costly.work_s, costly.expected_s) == (60, 100)

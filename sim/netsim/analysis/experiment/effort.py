@@ -23,10 +23,15 @@ class Budget(NamedTuple):
         limits_s: The limit on all work so far in each round. A later round has the runs that did
             not fit before, so the first is the same at every effort.
         last_need: The least urgent work that is done.
+        reserve_s: The part of each limit that is left to the needs up to `Need.ADVICE`. Without
+            them an answer says little, and their work varies most between swarms of one size.
+        full_s: The last limit of `--effort full`.
     """
 
     limits_s: tuple[float, ...] = (math.inf,)
     last_need: Need = Need.PRECISION
+    reserve_s: float = 0.0
+    full_s: float = math.inf
 
 
 @cache
@@ -43,13 +48,14 @@ def plan_budget(effort: Effort, size: RunSize) -> Budget:
     row_s = size.with_steady_load(size.events_per_s * constants["row_length_s"]).work_s
     rows_s = min(constants["full_rate_rows"] * row_s, constants["max_rows_s"])
     swarm_s = constants["per_task_s"] * size.tasks + constants["per_service_s"] * size.services
-    limits_s = [round(constants["base_s"] + swarm_s + rows_s, 1)]
+    reserve_s = constants["reserve_s"]
+    limits_s = [round(constants["base_s"] + swarm_s + rows_s + reserve_s, 1)]
+    full_s = max(constants["full_s"], constants["full_factor"] * limits_s[0])
     if effort == "quick":
-        return Budget(tuple(limits_s), Need.DETAIL)
-    last_s = max(constants["full_s"], constants["full_factor"] * limits_s[0])
-    while limits_s[-1] < last_s:
-        limits_s.append(min(last_s, 2 * limits_s[-1]))
-    return Budget(tuple(limits_s))
+        return Budget(tuple(limits_s), Need.DETAIL, reserve_s, full_s)
+    while limits_s[-1] < full_s:
+        limits_s.append(min(full_s, 2 * limits_s[-1]))
+    return Budget(tuple(limits_s), Need.PRECISION, reserve_s, full_s)
 
 
 def read_effort(name: str | None) -> Effort:

@@ -128,6 +128,17 @@ class Scheduler:
         budget_s = self._compute_limit_s(-1)
         return budget_s if budget_s < math.inf else None
 
+    @property
+    def expected_s(self) -> float:
+        """The work at which the answer will probably end: without the reserve, until it uses it."""
+        budget_s = self.budget_s or 0.0
+        usual_s = budget_s - self._budget.reserve_s
+        return usual_s if self.work_s <= usual_s else budget_s
+
+    def estimate_rest_s(self, further_s: float) -> float:
+        """Return the work that `--effort full` would add, given some that has yet to bid."""
+        return max(0.0, min(self.open_work_s + further_s, self._budget.full_s - self.work_s))
+
     def add_round(self) -> None:
         """Give a command that goes on after an answer the same budget again."""
         limits_s = self._budget.limits_s
@@ -247,7 +258,8 @@ class Scheduler:
         is_last_round = self._round + 1 == len(self._budget.limits_s)
         if not self.admits(need) or (need is Need.PRECISION and not is_last_round):
             return -math.inf
-        return self._compute_limit_s(self._round) - self.work_s
+        reserve_s = self._budget.reserve_s if need > Need.ADVICE else 0.0
+        return self._compute_limit_s(self._round) - reserve_s - self.work_s
 
     def _fits(self, entry: _Entry) -> bool:
         left_s = self._compute_left_s(entry.priority.need)
@@ -303,8 +315,9 @@ class Scheduler:
             for bid in (each for each in (*entry.bids, *likely) if each.simulate):
                 expected_s = max(bid.work_s, entry.priority.work_s)
                 own_cap_s = constants["cap_factor"] * expected_s + constants["cap_slack_s"]
-                # Nothing else could use what a cut would save of a verdict's limit.
-                yield bid, left_s if need <= Need.VERDICT else min(left_s, own_cap_s)
+                # No other run could make better use of what a cut would save.
+                is_first = need <= Need.VERDICT or need is Need.CONFIRMATION
+                yield bid, left_s if is_first else min(left_s, own_cap_s)
 
     def _charge(self, need: Need, work_s: float) -> None:
         self.work_s += work_s

@@ -12,6 +12,7 @@ from dataclasses import replace
 from netsim.analysis.experiment.case import Extent
 from netsim.analysis.experiment.judging import judge_shared_run
 from netsim.analysis.experiment.needs import Figure, Need, Priority
+from netsim.analysis.experiment.stopping import RUNS_TO_AVERAGE
 from netsim.analysis.failures.attribution import Attribution
 from netsim.analysis.failures.extent import count_tasks_for_work
 from netsim.analysis.failures.hot_spots import HotSpots
@@ -64,6 +65,12 @@ class MatrixRefinement:
     def get_want(self, series: CaseSeries) -> Want | None:
         """Return the next run of a row. An internal error has ended it for good."""
         return None if series in self._broken else self._wants.get(series)
+
+    def estimate_rest_s(self) -> float:
+        """Return the work until every row is an average of whole runs."""
+        runs = max(RUNS_TO_AVERAGE, self._matrix.original_runs)
+        tested = (series for series in self._matrix.series if not series.is_unreached)
+        return sum(max(0, runs - len(series.runs)) * series.work_s for series in tested)
 
     def is_busy(self, series: CaseSeries) -> bool:
         """Return whether a row is in a run that is under way."""

@@ -591,6 +591,8 @@ def _describe_row(
     if (is_screened and has_outcome) or _is_certain_overload(row):
         is_about_load = row.result in (Outcome.OVERLOADED, Outcome.MAY_BE_OVERLOADED)
         load = f": {row.screening.utilization:.0%}" if is_about_load and row.screening else ""
+        if row.result in (Outcome.FEWER_REPLICAS, Outcome.DEGRADED):  # A run may show far worse.
+            outcome = f"at best {outcome}"
         outcome += f" (calculated{load})"
     is_in_label = row.kind == "spine" or (
         row.kind == "zone" and len(row.equivalent) < MAX_NODES_NAMED

@@ -22,7 +22,7 @@ _PART_BY_STEP = {
 
 
 def describe_open_parts(result: ResultData) -> str:
-    """Return a line such as `Unconfirmed: 4 rows. --effort full continues, for at least 3 min.`."""
+    """Return a line such as `Unconfirmed: 4 rows. --effort full continues, in about 3 min.`."""
     manifest = result.manifest
     parts = list(dict.fromkeys(_iter_parts(result.summary)))
     if not parts or not manifest.budget_s or result.is_cut_short:
@@ -31,7 +31,7 @@ def describe_open_parts(result: ResultData) -> str:
     if manifest.command and manifest.command.effort == "full":
         return f"{sentence} `--event` simulates a row in full."
     wait = format_rough_duration(manifest.open_work_s)
-    return f"{sentence} `--effort full` continues, for at least {wait}."
+    return f"{sentence} `--effort full` continues, in about {wait}."
 
 
 def _iter_parts(summary: Summary) -> Iterator[str]:

@@ -155,7 +155,7 @@ class Manifest(ResultModel):
     """The limit on `work_s`. It grows with the swarm, and by what the verdict takes beyond half of
     it. Null for `--effort verdict`."""
     open_work_s: RoundedFloat = 0.0
-    """About how much more work the next runs of the figures would take that did not fit."""
+    """About how much more work `--effort full` would take."""
     interrupted: bool = False
     """Whether the simulation was stopped before its last run."""
     timed_out: bool = False
