@@ -41,6 +41,7 @@ from tools.consistency import (  # noqa: F401 (importing a module registers its 
     screening,
     sizing,
     spare_nodes,
+    spares,
     stability,
     stacks,
     storm,

@@ -96,7 +96,8 @@ def plan(
         min_nodes: The node group whose minimum size is searched for.
         cheapest: The node group whose cheapest machine type and count are searched for. The answer
             is in `machine`, `count`, `monthly_cost`, `currency` and `candidates`. If no machine
-            passes without more replicas, workers or higher limits, those are in `changes`.
+            passes without more replicas, workers or higher limits, those are in `changes`. With
+            "*", all groups can change, and the answer is in `purchase`.
         catalog: With `cheapest`, a provider such as "hetzner" or the path of a catalog file. The
             default is the provider of the group's machine, or else all types in its currency.
         margin: With `cheapest`, the further load and memory to allow for. The default is 0.2.

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import os
 from collections import defaultdict
+from itertools import zip_longest
 from typing import Any
 
 import typer
@@ -58,6 +60,7 @@ class NetsimCommand(TyperCommand):
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """Parse the arguments. For an option of another command, the error names that command."""
+        args = self._add_omitted_values(args)
         try:
             return super().parse_args(ctx, list(args))  # The parser empties its list.
         except Exception as error:
@@ -70,6 +73,15 @@ class NetsimCommand(TyperCommand):
                 names = " and ".join(f"netsim {owner}" for owner in owners)
                 ctx.fail(f"No such option: {option}. It is an option of {names}.")
             raise
+
+    def _add_omitted_values(self, args: list[str]) -> list[str]:
+        """Give `*` to each option whose value is in brackets and left out. Typer has no such."""
+        optional = {x for p in self.params if (p.metavar or "").startswith("[") for x in p.opts}
+        completed = []
+        for arg, following in zip_longest(args, args[1:], fillvalue="-"):
+            is_omitted = arg in optional and (following[:1] == "-" or os.path.isfile(following))
+            completed.append(f"{arg}=*" if is_omitted and arg.startswith("--") else arg)
+        return completed
 
     def _report_usage_error(self, ctx: Any, args: list[str], text: str) -> None:
         """Send an error in the command line to the CI outputs that the rest of it names."""

@@ -47,8 +47,8 @@ def plan_capacity(
     cheapest: Annotated[
         str | None,
         declare_option(
-            "--cheapest GROUP",
-            "Find the cheapest machine type and node count for this group.",
+            "--cheapest [GROUP]",
+            "Find the cheapest machine type and node count for this group, or else for all.",
             PLANNING_HELP_HEADING,
         ),
     ] = None,
@@ -157,11 +157,12 @@ def plan_capacity(
         netsim plan scenario.yaml --load 3x --zone-down -o out
         netsim plan scenario.yaml --growth 8%/month -o out
         netsim plan scenario.yaml --min-nodes worker --n-plus 1 --threshold "p99 < 200ms"
+        netsim plan scenario.yaml --cheapest --zone-down -o out
         netsim plan scenario.yaml --cheapest worker --catalog hetzner --n-plus 1
     """
     from netsim.analysis.capacity.search import TOLERANCE
     from netsim.analysis.plan.planner import SearchOptions
-    from netsim.analysis.plan.result import PlanPoint
+    from netsim.analysis.plan.result import ALL_GROUPS, PlanPoint
     from netsim.analysis.progress import ProgressCallbacks
     from netsim.api.plan import plan
     from netsim.core.units import parse_relative_precision
@@ -173,7 +174,8 @@ def plan_capacity(
     if tolerance is not None:
         precision = options.parse_quantity("--tolerance", tolerance, parse_relative_precision)
     create_output_directory(out)
-    has_steps = bool(loads) and not (max_load or min_nodes or cheapest or growth)
+    has_search = max_load or min_nodes or cheapest or growth
+    has_steps = cheapest == ALL_GROUPS or (bool(loads) and not has_search)
     with (
         show_search_progress(precision or TOLERANCE, quiet=quiet or has_steps) as show_point,
         show_steps(quiet=quiet or not has_steps) as show_step,

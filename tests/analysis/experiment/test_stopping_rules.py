@@ -49,8 +49,8 @@ def list_batches(rule: StoppingRule, needed_runs: int) -> list[int]:
         pytest.param("SHORT", 10, [1, 3, 5, 16], id="the verdict of a large swarm"),
         pytest.param("CHANGE", 4, [1, 4], id="a recommendation"),
         pytest.param("PATCH", 20, [1, 4, 12, 24], id="a patch is written to the user's file"),
-        pytest.param("SPARES", 30, [4, 12, 36, 40], id="a threshold on the redundancy"),
-        pytest.param("SPARES", 99, [4, 12, 36], id="few runs cannot show that it is futile"),
+        pytest.param("SPARES", 15, [1, 3, 5, 7, 8, 30], id="a loss that a goal must survive"),
+        pytest.param("SPARES", 99, [1, 3, 5], id="more runs would be futile"),
     ],
 )
 def test_batches_of_an_undecided_threshold(name: str, needed_runs: int, batches: list[int]) -> None:

@@ -9,6 +9,7 @@ import pytest
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Event, Experiment
 from netsim.analysis.experiment.observation import CaseRun
+from netsim.analysis.experiment.run_length import RunLength
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import PROBE, StoppingRule
 from netsim.analysis.fix.goals import describe_assessment
@@ -49,20 +50,21 @@ class CrashRunner(Runner):
     def decide(self, experiment: Experiment, rule: StoppingRule | None = None) -> Evidence:
         event = experiment.event
         assert isinstance(event, Event)
-        if event.after:
-            return make_evidence(experiment, 1, 0.5)
         damage = self.damage if "api" in event.case.description.services else None
         outcome = RecoveryOutcome(Outcome.NO_RECOVERY if damage else Outcome.RECOVERS, damage)
         impact = Mock(spec=ClientImpact, outcome=outcome, problem=damage)
         run = CaseRun(experiment.system, made_up.make_run(), impact, event.case)
         checks = make_evidence(experiment, 1, 2 if damage else 0.5).checks
-        return Evidence(experiment, checks, case_runs=[run])
+        return Evidence(experiment, checks, case_runs=[run], tail=make_evidence(experiment, 1, 0.5))
+
+    def measure_work_s(self, evidence: Evidence, runs: int | None = None) -> float:
+        return 1.0
 
 
 def list_failures(
     goal: NPlus, api: str, damage: Cause | None = None, nodes: str = NODES
 ) -> list[Evidence]:
-    length = Mock(pilot=made_up.make_run())
+    length = RunLength(1e13, 1e12, 1e12, 1e-9, made_up.make_run())
     peak = Experiment(make_swarm(WEB, api=api, nodes=nodes), event="none", length=length)
     return [x for x in iter_crashes(CrashRunner(damage), goal, peak, PROBE) if x.status != "pass"]
 
@@ -103,7 +105,7 @@ def test_zone_with_an_accepted_service_loses_its_other_nodes() -> None:
 
 
 def test_accepted_service_does_not_excuse_another_on_its_node() -> None:
-    length = Mock(pilot=made_up.make_run())
+    length = RunLength(1e13, 1e12, 1e12, 1e-9, made_up.make_run())
     peak = Experiment(make_swarm(PINNED, api=PINNED, nodes=NODES), event="none", length=length)
 
     for accepted, other in (("api", "web"), ("web", "api")):

@@ -102,6 +102,7 @@ class EventSampler:
             case.has_leader,
             *self._event.extent,
             lasting_per_s,
+            self._event.measured_s,
             tuple(self._model.scenario.thresholds),
             self._model.scenario.has_implicit_thresholds,
             self._experiment.scenario.duration,
@@ -120,6 +121,7 @@ class EventSampler:
             full_load=self._experiment.loaded,
             extent=self._event.extent,
             lasting_per_s=lasting_per_s,
+            measured_s=self._event.measured_s,
             samples=samples,
         )
 

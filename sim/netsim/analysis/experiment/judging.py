@@ -146,7 +146,9 @@ def judge_event_runs(
     checks: list[ThresholdResult] = []
     tail = None
     if event.extent == WHOLE:
-        tail = _judge_tails(experiment, model, runs)
+        is_ongoing = any(harm.is_ongoing for run in runs for harm in run.impact.harms.values())
+        if event.measured_s or not is_ongoing:
+            tail = _judge_tails(experiment, model, runs)
         checks += _find_failed_recovery_checks(model, runs)
         if event.is_lossless:
             checks.append(_judge_losses(runs))
@@ -160,16 +162,16 @@ def judge_shared_run(experiment: Experiment, run: CaseRun) -> Evidence:
 
 def _judge_tails(experiment: Experiment, model: Model, runs: Sequence[CaseRun]) -> Evidence | None:
     """Return the evidence on the state that the runs of an event leave."""
-    if any(harm.is_ongoing for run in runs for harm in run.impact.harms.values()):
-        return None
     worst = find_worst_run(runs)
     # The calculated checks use the placement of the first.
     ordered = sorted(runs, key=lambda run: run is not worst)
     tails = [run.record.tail for run in ordered if run.record.tail]
     if not tails:
         return None
-    model = replace(model, scenario=describe_window(worst.scenario, tails[0].duration_ps))
-    return judge_runs(experiment, model, tails)
+    duration_ps = tails[0].duration_ps
+    model = replace(model, scenario=describe_window(worst.scenario, duration_ps))
+    # The measured period of a run that was cut short is shorter, and that run is the worst.
+    return judge_runs(experiment, model, [x for x in tails if x.duration_ps == duration_ps])
 
 
 def judge_window(count_period_ps: int, model: Model, window: RunRecord) -> list[ThresholdResult]:

@@ -134,6 +134,10 @@ class StoppingRule(NamedTuple):
             min_runs=min(self.min_runs, runs), runs=min(self.runs, runs), max_runs=0
         )
 
+    def up_to(self, runs: int) -> StoppingRule:
+        """Return the same, with those further runs for an open verdict that are within that."""
+        return self.at_most(runs)._replace(max_runs=min(self.max_runs, runs))
+
     def expect_pass(self) -> StoppingRule:
         """Return a copy for which the first run of a large scenario is enough, if it passes."""
         return self._replace(expected="pass")
@@ -150,8 +154,7 @@ class StoppingRule(NamedTuple):
         """
         if not self.may_shrink:
             return self
-        runs = max(MIN_RUNS_FOR_T_INTERVAL, int(max_work_s / run_work_s))
-        return self.at_most(runs)._replace(max_runs=min(self.max_runs, runs))
+        return self.up_to(max(MIN_RUNS_FOR_T_INTERVAL, int(max_work_s / run_work_s)))
 
     def count_runs(self, evidence: Evidence) -> int:
         """Return the total to simulate next. The experiment ends if it has that many already."""
@@ -288,8 +291,8 @@ CHANGE = StoppingRule(1, 4, may_extend=True, trusts_one_pass=True)
 PATCH = StoppingRule(1, 24, may_extend=True, may_shorten=True)
 #: A crash or update that must do no harm. Harm in a third of all runs is seen 96% of the time.
 EVENT = StoppingRule(1, 8)
-#: The state after each crash that a threshold on the redundancy tolerates.
-SPARES = StoppingRule(4, 40, may_extend=True, may_shorten=True)
+#: Each loss that a goal must survive, in `run`, `plan` and `fix`.
+SPARES = StoppingRule(1, EVENT.runs, 40, batch_runs=2, may_extend=True)
 #: The worst placement sample.
 WORST_SAMPLE = StoppingRule(1, 4, trusts_one_pass=True, may_shrink=True)
 

@@ -27,9 +27,9 @@ from netsim.analysis.experiment.stopping import (
     EVENT,
     LOAD,
     PATCH,
-    PEAK,
     PROBE,
     RUNS_TO_AVERAGE,
+    SPARES,
     StoppingRule,
 )
 from netsim.analysis.fix.goals import (
@@ -434,9 +434,9 @@ class Fixer:
         assert aim.goal is not None
         rules = {
             "thresholds": PATCH._replace(min_runs=LOAD.min_runs),
-            "n_plus": PEAK,
-            "zone": PEAK,
-            "spine": PEAK,
+            "n_plus": SPARES,
+            "zone": SPARES,
+            "spine": SPARES,
         }
         rule = rules.get(aim.name.kind, EVENT if aim.is_required else PROBE)
         strict = replace(aim.goal, rule=rule, seed_offset=seed_offset)

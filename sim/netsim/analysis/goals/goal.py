@@ -1,4 +1,4 @@
-"""A load and the events to survive at it. `Goal.check` is the only test of whether that is met.
+"""A load and the events to survive at it. `Goal` is the only test of whether that is met.
 
 To steer a search, each peak of the load is held, also in the worst placement samples, and on the
 nodes that survive the worst losses. Those start steady, so only a verification has real crashes.
@@ -16,7 +16,7 @@ from netsim.analysis.experiment.evidence import Evidence, find_worst, take_until
 from netsim.analysis.experiment.experiment import Experiment, select_held_peaks
 from netsim.analysis.experiment.judging import check_deployment
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.experiment.stopping import PEAK, PROBE
+from netsim.analysis.experiment.stopping import PROBE, SPARES, StoppingRule
 from netsim.analysis.failures.cases import explain_unsupported
 from netsim.analysis.failures.resolving import find_same_case
 from netsim.analysis.failures.screening import Screener
@@ -26,8 +26,10 @@ from netsim.analysis.goals.spares import (
     iter_certain_losses,
     iter_crashes,
     iter_n_plus,
+    iter_thresholds,
     verify_matrix,
 )
+from netsim.analysis.goals.turns import Loss
 from netsim.core.errors import Interrupted
 from netsim.network.demand import compute_demand
 from netsim.scenario.node_removal import explain_dependency_on_nodes
@@ -63,11 +65,13 @@ class Goal:
         runner: Decides the experiments.
         spares: The losses.
         max_runs: The most runs of one experiment.
+        losses: How far the latest verification has got with each loss.
     """
 
     runner: Runner
     spares: NPlus = field(default_factory=NPlus)
     max_runs: int | None = None
+    losses: dict[str, Loss] = field(default_factory=dict)
     _peaks: list[Experiment] = field(default_factory=list)
 
     def check(self, swarm: Experiment, confidence: Confidence) -> Attainment:
@@ -80,11 +84,12 @@ class Goal:
         found = self._iter_steering(swarm) if is_steering else self._iter_plain(swarm, confidence)
         return Attainment(take_until_failure(found), confidence)
 
-    def is_cheap(self, found: Attainment) -> bool:
-        """Return whether a check took only a few seconds."""
-        return all(
-            self.runner.count_repeats(each) == each.runs for each in found.evidence if each.runs
-        )
+    def verify(self, swarm: Experiment, rule: StoppingRule) -> list[Evidence]:
+        """Return the evidence on a swarm with the user's own seed, up to the first that fails."""
+        found = take_until_failure(iter_thresholds(self.runner, swarm, rule))
+        if found[-1].point_status == "fail":
+            return found
+        return found + take_until_failure(self._iter_events(swarm, found[0]))
 
     def is_costly(self, swarm: Experiment) -> bool:
         """Return whether the plain runs of a swarm take long."""
@@ -111,11 +116,15 @@ class Goal:
         for evidence in runner.iter_verdict(swarm, rule):
             verdict.append(evidence)
             yield evidence
-        if confidence is not Confidence.VERIFY or not confidence.accepts(verdict):
-            return
+        if confidence is Confidence.VERIFY and confidence.accepts(verdict):
+            yield from self._iter_events(swarm, verdict[0])
+
+    def _iter_events(self, swarm: Experiment, original: Evidence) -> Iterator[Evidence]:
         if has_matrix_thresholds(swarm.system):
-            yield verify_matrix(runner, swarm, verdict[0])
-        yield from iter_n_plus(runner, self.spares, swarm, PEAK.at_most(self.max_runs or PEAK.runs))
+            yield verify_matrix(self.runner, swarm, original)
+        rule = SPARES.up_to(self.max_runs) if self.max_runs else SPARES
+        self.losses = {}
+        yield from iter_n_plus(self.runner, self.spares, swarm, rule, self.losses)
 
     def _iter_steering(self, swarm: Experiment) -> Iterator[Evidence]:
         if not self._peaks:  # One pilot sizes the runs of all swarms.

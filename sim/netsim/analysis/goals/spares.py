@@ -8,12 +8,12 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from netsim.analysis.experiment.case import Case, list_managers
-from netsim.analysis.experiment.evidence import Evidence, take_until_failure
+from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.experiment.experiment import Event, Experiment, select_held_peaks
 from netsim.analysis.experiment.judging import check_deployment, judge_matrix, reject
 from netsim.analysis.experiment.observation import CaseRun, find_worst_run
 from netsim.analysis.experiment.runner import Runner
-from netsim.analysis.experiment.stopping import CLEAR_MARGIN, EVENT, StoppingRule
+from netsim.analysis.experiment.stopping import SPARES, StoppingRule
 from netsim.analysis.failures.alike import MAX_UNMERGED_NODE_CASES, Outlook, find_stand_ins
 from netsim.analysis.failures.cases import (
     explain_lost_quorum,
@@ -25,9 +25,10 @@ from netsim.analysis.failures.cases import (
 from netsim.analysis.failures.matrix import FailureMatrix
 from netsim.analysis.failures.requested import decide_thresholds
 from netsim.analysis.failures.screening import Screener
-from netsim.analysis.failures.thresholds import has_matrix_thresholds
+from netsim.analysis.goals.turns import KnownLosses, Loss, iter_decided_losses
 from netsim.core.cause import Cause
 from netsim.core.errors import EngineError
+from netsim.core.grouping import group_by_key
 from netsim.core.messages import Message, message
 from netsim.network.demand.compute import compute_demand
 from netsim.network.model.entities import Model
@@ -114,7 +115,8 @@ def list_stranded_services(model: Model, case: Case) -> list[str]:
 def _list_zones_to_survive(model: Model) -> list[Case]:
     if not model.scenario.list_zone_labels():
         raise EngineError('--zone-down needs zones: give the nodes a label "zone"')
-    return list_zone_failures(model)
+    by_zone = group_by_key((case.subject, case) for case in list_zone_failures(model))
+    return [max(cases, key=lambda case: case.has_leader) for cases in by_zone.values()]
 
 
 def must_survive_spine(scenario: Scenario, *, is_requested: bool) -> bool:
@@ -127,16 +129,6 @@ def must_survive_spine(scenario: Scenario, *, is_requested: bool) -> bool:
         raise EngineError('--spine-down needs spines: add "fabric.leaf_spine" to the scenario')
     kinds = (x.case_kind for x in parse_thresholds(scenario) if x.kind == "failure_matrix")
     return is_requested or "spine" in kinds
-
-
-def verify(runner: Runner, base: Experiment, rule: StoppingRule, goal: NPlus) -> list[Evidence]:
-    """Return the evidence on a scenario and a goal, up to the first that fails."""
-    found = take_until_failure(iter_thresholds(runner, base, rule))
-    if found[-1].point_status != "fail" and has_matrix_thresholds(base.system):
-        found.append(verify_matrix(runner, base, found[0]))
-    if found[-1].point_status != "fail":
-        found += take_until_failure(iter_n_plus(runner, goal, base, rule))
-    return found
 
 
 def verify_matrix(runner: Runner, base: Experiment, original: Evidence) -> Evidence:
@@ -154,14 +146,18 @@ def iter_thresholds(runner: Runner, base: Experiment, rule: StoppingRule) -> Ite
 
 
 def iter_n_plus(
-    runner: Runner, goal: NPlus, base: Experiment, rule: StoppingRule
+    runner: Runner,
+    goal: NPlus,
+    base: Experiment,
+    rule: StoppingRule = SPARES,
+    known: KnownLosses | None = None,
 ) -> Iterator[Evidence]:
-    """Yield the evidence on each set of crashes at each peak of the load."""
+    """Yield the evidence on each loss at each peak of the load. Another rule only steers."""
     if not goal.has_events:
         return
     for peak in select_held_peaks(runner.list_peaks(base)):
         if peak.length:
-            yield from iter_crashes(runner, goal, peak, rule)
+            yield from iter_crashes(runner, goal, peak, rule, known=known)
         else:
             yield runner.decide(peak)
 
@@ -173,6 +169,7 @@ def iter_crashes(
     rule: StoppingRule,
     skip: Container[str] = (),
     cases: Iterable[Case] = (),
+    known: KnownLosses | None = None,
 ) -> Iterator[Evidence]:
     """Yield the evidence after each set of crashes, and that during it if clients do not recover.
 
@@ -184,37 +181,44 @@ def iter_crashes(
         yield rejection
         return
     screener = Screener(model, compute_demand(model))
-    for case, certain in _screen_cases(screener, goal, peak, cases):
-        if case.subject in skip:
-            continue
-        if certain:
-            yield certain
-            continue
-        # Swarm can choose other nodes for the tasks in each run.
-        runs = rule.runs if case.description.services else 1
-        is_costly = False
-        if rule.may_shrink:
-            first = runner.decide(peak.during(case))
-            affordable = int(runner.allowances.experiment_s / (runner.measure_work_s(first) or 1))
-            runs, is_costly = min(runs, affordable), not affordable
-        during = runner.decide(peak.during(case), EVENT.at_most(max(1, runs)))
-        damage = find_damage(during)
-        # A service that comes back elsewhere does not excuse the other effects of the crash.
-        if (
-            damage
-            and damage.code == "no_suitable_node"
-            and damage.where in goal.list_accepted_on(case)
-        ):
-            continue
-        if during.runs:
-            after = peak.after(find_worst_run(during.case_runs))
-            # A costly run has so many requests that its values decide.
-            further_rule = rule if during.status == "pass" and not is_costly else None
-            tail = _get_clear_tail(runner, during, 0.0 if is_costly else CLEAR_MARGIN)
-            found = tail or runner.decide(after, further_rule)
-            yield replace(found, checks=[x for x in found.checks if not goal.accepts(x)])
-        if during.status != "pass":
-            yield during
+    screened = {
+        k: x for k, x in _screen_cases(screener, goal, peak, cases) if k.subject not in skip
+    }
+    yield from filter(None, screened.values())
+    uncertain = [case for case, certain in screened.items() if not certain]
+    for loss in iter_decided_losses(runner, peak, uncertain, rule, {} if known is None else known):
+        yield from _iter_evidence(goal, loss)
+
+
+def _iter_evidence(goal: NPlus, loss: Loss) -> Iterator[Evidence]:
+    during = loss.during
+    assert during is not None
+    damage = find_damage(during)
+    # A service that comes back elsewhere does not excuse the other effects of the crash.
+    is_stranded = damage and damage.code == "no_suitable_node"
+    if damage and is_stranded and damage.where in goal.list_accepted_on(loss.case):
+        return
+    for state in filter(None, (loss.after, during.survivors)):
+        yield replace(state, checks=[x for x in state.checks if not goal.accepts(x)])
+    if during.status != "pass" or not loss.after:
+        yield during
+
+
+def describe_progress(known: KnownLosses) -> Message:
+    """Return how far each loss is known, for a test that has ended early."""
+    losses = [
+        message(
+            "matrix.loss_so_far",
+            target=loss.case.description.target,
+            runs=loss.runs,
+            status=loss.status,
+            is_decided=0 < loss.runs >= loss.count_runs(),
+        )
+        for loss in known.values()
+    ]
+    if not any(loss.runs for loss in known.values()):
+        return message("matrix.no_failure_runs")
+    return message("matrix.losses_so_far", losses=losses)
 
 
 def iter_certain_losses(runner: Runner, goal: NPlus, peak: Experiment) -> Iterator[Evidence]:
@@ -259,17 +263,6 @@ def _screen_cases(
         outlooks = {k: Outlook(k, x.ending, x.screening.utilization) for k, x in expected.items()}
         stand_ins = find_stand_ins(model, outlooks, math.inf)
     return ((case, x) for case, x in screened.items() if stand_ins.get(case, case) is case)
-
-
-def _get_clear_tail(runner: Runner, during: Evidence, min_margin: float) -> Evidence | None:
-    """Return the end of an event's costly runs, if it passes so clearly that no more are needed."""
-    tail = during.tail
-    if tail is None or during.survivors or runner.count_repeats(during):
-        return None
-    margins = (each.margin or 0 for each in tail.checks if not each.implicit)
-    status = tail.status if min_margin else tail.point_status
-    is_clear = status == "pass" and min(margins, default=1) > min_margin
-    return tail if is_clear else None
 
 
 def _reject_certain_loss(

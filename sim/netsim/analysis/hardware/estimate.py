@@ -17,6 +17,7 @@ from netsim.analysis.goals.spares import NPlus
 from netsim.analysis.hardware.size import Equipment
 from netsim.analysis.hardware.work import list_parts
 from netsim.core.arrays import Float64Array
+from netsim.core.data_files import load_data_table
 from netsim.core.messages import Message, message
 from netsim.network.demand import compute_demand
 from netsim.network.model.entities import Model
@@ -63,7 +64,8 @@ class Estimate:
         today: The number of nodes that each group has today.
         spares: The losses to survive.
         min_replicas: The replicas that runs have shown to be needed.
-        memory_margin: If given, each task counts with its memory limit, and this share more.
+        memory_margin: If given, each task counts with its memory limit, and this share more. The
+            node needs some for itself too.
     """
 
     def __init__(
@@ -74,11 +76,13 @@ class Estimate:
         min_replicas: Mapping[str, int],
         memory_margin: float | None = None,
     ) -> None:
-        self._model = model
+        self.model = model
         self._spares = spares
         self.groups = list(model.scenario.nodes)
         self.parts = list_parts(model, min_replicas, counts_limits=memory_margin is not None)
         self._memory_factor = 1 + (memory_margin or 0)
+        host = load_data_table("host_memory.yaml")
+        self._host_bytes = 0 if memory_margin is None else host["system_bytes"]["value"]
         shares = [[part.shares.get(name, 0.0) for name in self.groups] for part in self.parts]
         self._shares = np.array(shares).reshape(len(self.parts), len(self.groups))
         self._nodes_today = self._shares @ [today[name] for name in self.groups]
@@ -93,7 +97,7 @@ class Estimate:
 
     def describe(self, group: str, equipment: Equipment) -> list[float]:
         """Return the hardware of a group in the columns that `evaluate` takes."""
-        today = self._model.scenario.nodes[group]
+        today = self.model.scenario.nodes[group]
         spec = equipment.get_spec(today)
         cpus = spec.cores * spec.cpu_baseline * (today.smt or 1.0)
         rate = spec.nic.rate if "rate" in spec.nic.model_fields_set else today.nic.rate
@@ -131,7 +135,13 @@ class Estimate:
         needed_bytes = self._memory_factor * self._spread(tasks, nodes, "memory_bytes")
         largest = (is_host * self._get("min_cores")[:, None]).max(axis=0, initial=0)
         reserved = np.maximum(self._spread(tasks, nodes, "reserved_cpus"), largest)
-        ratios = np.stack([utilizations / self._limits, needed_bytes / memory, reserved / cores])
+        ratios = np.stack(
+            [
+                utilizations / self._limits,
+                (needed_bytes + self._host_bytes) / memory,
+                reserved / cores,
+            ]
+        )
         shortages = (np.maximum(ratios - 1, 0) * (counts > 0)).sum(axis=(0, 2))
         crowding = np.maximum(tasks / nodes / self._get("max_per_node") - 1, 0)
         shortages += (crowding + is_stranded).sum(axis=1)
@@ -142,7 +152,7 @@ class Estimate:
         return {
             part.name: round(count)
             for part, count in zip(self.parts, tasks, strict=True)
-            if part.name and part.tasks and round(count) > len(self._model.services[part.name])
+            if part.name and part.tasks and round(count) > len(self.model.services[part.name])
         }
 
     def explain_shortage(self, group: str, hardware: Float64Array) -> Message | None:
@@ -158,7 +168,7 @@ class Estimate:
                 services=[part.name for part in own if part.name and part.cpus],
                 needed=sum(part.cpus for part in own),
                 available=float(count * cpus),
-                is_burstable=bool(cpus < cores * (self._model.scenario.nodes[group].smt or 1)),
+                is_burstable=bool(cpus < cores * (self.model.scenario.nodes[group].smt or 1)),
             )
         if utilization > self._limits[index]:
             is_down = self._spares.has_events
@@ -166,7 +176,7 @@ class Estimate:
                 "purchase.too_busy", group=group, utilization=utilization, is_down=is_down
             )
         needed_bytes = float(figures.memory_bytes[0, index]) / self._memory_factor
-        if needed_bytes * self._memory_factor > memory:
+        if needed_bytes * self._memory_factor + self._host_bytes > memory:
             return message(
                 "analysis.too_little_memory", needed_bytes=needed_bytes, size_bytes=memory
             )
@@ -202,12 +212,12 @@ class Estimate:
         return spread
 
     def _measure_group_shares(self, nodes: Sequence[str]) -> Float64Array:
-        groups = [self._model.nodes[name].group for name in nodes]
-        specs = self._model.scenario.nodes
+        groups = [self.model.nodes[name].group for name in nodes]
+        specs = self.model.scenario.nodes
         return np.array([groups.count(name) / (specs[name].count or 1) for name in self.groups])
 
     def _find_max_utilization(self, group: str) -> float:
-        scenario = self._model.scenario
+        scenario = self.model.scenario
         is_closed = any(load.users for load in scenario.load.values())
         can_queue_peak = scenario.queues and not has_constant_load(scenario)
         limits = [ELASTIC_OVERLOAD if is_closed or can_queue_peak else 1.0]
@@ -216,14 +226,14 @@ class Estimate:
                 continue
             is_on_cpu = (each.kind, each.metric) == ("node", "cpu")
             names = scenario.match_nodes(each.name) if is_on_cpu else ()
-            is_covered = any(self._model.nodes[name].group == group for name in names)
+            is_covered = any(self.model.nodes[name].group == group for name in names)
             if is_covered or each.path == "bottleneck.utilization":
                 limits.append(each.limit)
         return min(limits)
 
     def _read_other_resources(self) -> None:
         """Note the busiest link and table of each group whose work can spread over more nodes."""
-        model = self._model
+        model = self.model
         spreading = {x for part in self.parts if part.max_nodes == math.inf for x in part.shares}
         for each in compute_demand(model).resources:
             node = find_owner(model, each.name).node

@@ -38,7 +38,7 @@ def offer_catalog(scenario: Scenario, group: str, types: Sequence[MachineType]) 
     managers = {name: x.count for name, x in scenario.nodes.items() if x.role == "manager"}
     counts = [
         count
-        for count in _iter_counts(1, _find_max_count(scenario, group))
+        for count in iter_counts(1, _find_max_count(scenario, group))
         if group not in managers or sum((managers | {group: count}).values()) != 2
     ]
     return {group: [Equipment(count, machine) for machine in types for count in counts]}
@@ -46,7 +46,9 @@ def offer_catalog(scenario: Scenario, group: str, types: Sequence[MachineType]) 
 
 def offer_more_nodes(scenario: Scenario) -> Offers:
     """Offer each group more of today's machines."""
-    return {name: [Equipment(x) for x in _list_more(scenario, name)] for name in scenario.nodes}
+    return {
+        name: [Equipment(x) for x in list_more_counts(scenario, name)] for name in scenario.nodes
+    }
 
 
 def offer_growth(scenario: Scenario) -> list[Offers]:
@@ -75,7 +77,7 @@ def _rank_price(scenario: Scenario, group: str, offer: Equipment) -> int:
 
 
 def _iter_growth(scenario: Scenario, group: str) -> Iterator[Equipment]:
-    counts = _list_more(scenario, group)
+    counts = list_more_counts(scenario, group)
     today = scenario.nodes[group].machine or ""
     # Today's nodes can stay, even if no more of their type can be ordered.
     yield from map(Equipment, counts if find_orderable_type(today) == today else counts[:1])
@@ -83,7 +85,7 @@ def _iter_growth(scenario: Scenario, group: str) -> Iterator[Equipment]:
         yield from (Equipment(count, machine) for count in counts)
 
 
-def _list_more(scenario: Scenario, group: str) -> list[int]:
+def list_more_counts(scenario: Scenario, group: str) -> list[int]:
     """Return the counts to which a group can grow, starting with today's."""
     spec = scenario.nodes[group]
     most = _find_max_count(scenario, group) if spec.count else 0
@@ -92,7 +94,7 @@ def _list_more(scenario: Scenario, group: str) -> list[int]:
         most = max(spec.count, MAX_MANAGERS)
     return [
         count
-        for count in _iter_counts(spec.count, most)
+        for count in iter_counts(spec.count, most)
         if count == spec.count or keep_managers_odd(scenario, group, count) == count
     ]
 
@@ -117,7 +119,8 @@ def _find_max_count(scenario: Scenario, group: str) -> int:
     return min(max(MIN_MAX_NODES, MAX_GROWTH * scenario.nodes[group].count), MAX_NODES)
 
 
-def _iter_counts(least: int, most: int) -> Iterator[int]:
+def iter_counts(least: int, most: int) -> Iterator[int]:
+    """Yield the numbers of nodes in a range that differ enough to be worth a test."""
     count = least
     while count <= most:
         yield count

@@ -88,8 +88,8 @@ class Candidate:
     swarm: Experiment | Message
 
     def list_changes(self, today: Scenario) -> Changes:
-        """Return all changes of a size that removes no node."""
-        bought = (x for changes in self.size.list_purchases(today).values() for x in changes)
+        """Return all of its changes."""
+        bought = (x for changes in self.size.list_group_changes(today).values() for x in changes)
         return (*self.settings, *bought, *self.replicas)
 
 
@@ -168,6 +168,16 @@ class HardwareSearch:
             self._build_ladder()
         self._confirm(self._tune(position))
         return self.is_verified
+
+    def prefer_today(self) -> None:
+        """Make today's nodes the best, if they cost no more than that and are verified too."""
+        nodes = self.today.system.nodes
+        size = self.ladder.build({name: Equipment(each.count) for name, each in nodes.items()})
+        if self.best and self.is_verified and self.best.size.cost_per_h < size.cost_per_h:
+            return
+        candidate, found = self._verify(size)
+        if found.is_met:
+            self.best, self.found = candidate, found
 
     def probe(self, equipment: Mapping[str, Equipment]) -> None:
         """Tell `on_check` how a size fares that the calculation has passed over."""
@@ -395,10 +405,9 @@ class HardwareSearch:
         if not found.is_met:
             return candidate, found
         # A swarm that has failed a verification is near its limit, and keeps all of its settings.
-        is_cheap = not is_costly and self.goal.is_cheap(found)
         # So does one whose events take long, because steering does not show what these need.
         keeps_all = self._was_refuted or (is_costly and self.goal.spares.has_events)
-        needless = () if keeps_all else self._find_needless(candidate, is_cheap=is_cheap)
+        needless = () if keeps_all else self._find_needless(candidate, is_costly=is_costly)
         for repairs_left in range(MAX_ROUNDS, -1, -1):
             candidate = self._build(size, needless)
             self.on_verify(candidate)
@@ -412,14 +421,14 @@ class HardwareSearch:
                 needless = ()
         return candidate, found
 
-    def _find_needless(self, candidate: Candidate, *, is_cheap: bool) -> Changes:
+    def _find_needless(self, candidate: Candidate, *, is_costly: bool) -> Changes:
         """Return the kinds of change without which a plain run still passes."""
         needless: Changes = ()
         for_load = tuple(x for x in self.settings if identify_change(x) not in self.events)
         for group in filter(None, (*group_alike(for_load), candidate.replicas)):
             leaner = self._build(candidate.size, (*needless, *group))
             found = self._check(leaner, Confidence.STEER)
-            if found.is_met and is_cheap:  # Otherwise, the verification is their only plain run.
+            if found.is_met and not is_costly:
                 found = self._check(leaner, Confidence.DECIDE)
             if found.is_met:
                 needless += group

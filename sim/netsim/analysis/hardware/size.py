@@ -70,6 +70,15 @@ class Size:
                 purchases[name] = tuple(changes)
         return purchases
 
+    def list_group_changes(self, today: Scenario) -> dict[str, tuple[ScenarioChange, ...]]:
+        """Return the same for every group that gets other nodes, also fewer or smaller ones."""
+        purchases = self.list_purchases(today)
+        changes = {
+            name: purchases.get(name) or describe_equipment(today, name, wanted)
+            for name, wanted in self.groups.items()
+        }
+        return {name: each for name, each in changes.items() if each}
+
     def equip(self, today: Experiment) -> Experiment | Message:
         """Return a swarm with this hardware, or why it cannot do without some of its nodes."""
         purchases = self.list_purchases(today.system)

@@ -49,7 +49,7 @@ from netsim.analysis.experiment.rates import compute_load_rps
 from netsim.analysis.experiment.replay import describe_command
 from netsim.analysis.experiment.stopping import CHANGE, LOAD, Stopping, StoppingRule
 from netsim.analysis.failures.cases import explain_unsupported
-from netsim.analysis.goals.spares import iter_thresholds, verify
+from netsim.analysis.goals.spares import iter_thresholds
 from netsim.analysis.hardware.offers import offer_growth
 from netsim.analysis.plan.order import list_order_lines
 from netsim.analysis.plan.planner import CapacityPlanner
@@ -201,7 +201,7 @@ class Forecaster:
             first_evidence = next(iter(iter_thresholds(runner, grown, rule)))
             if first_evidence.status != "pass":
                 return first_evidence
-        return find_worst(verify(runner, grown, rule, self.planner.goal))
+        return find_worst(self.planner.create_goal(self.planner.goal).verify(grown, rule))
 
     def _search_months(
         self, base: Experiment, first_month: int, expected_month: int, end_month: int

@@ -2,19 +2,21 @@
 
 from __future__ import annotations
 
+import math
+
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.hardware.ladder import MIN_GAIN, Ladder
 from netsim.analysis.hardware.search import HardwareSearch
 from netsim.analysis.hardware.size import Size
 from netsim.analysis.plan.result import OrderLine, PurchaseAlternative
-from netsim.core.prices import HOURS_PER_MONTH, parse_price, sum_prices
+from netsim.core.prices import HOURS_PER_MONTH, Price, parse_price, sum_prices
 from netsim.scenario.instance_types import load_machine_catalog
 from netsim.scenario.schema.nodes import NodeGroup
 from netsim.scenario.schema.root import Scenario
 
 
 def list_order_lines(before: Scenario, after: Scenario) -> tuple[OrderLine, ...]:
-    """Return a line for each group that gets more or other machines."""
+    """Return a line for each group that gets more, fewer or other machines."""
     lines = []
     for name, new in after.nodes.items():
         old = before.nodes[name]
@@ -23,6 +25,9 @@ def list_order_lines(before: Scenario, after: Scenario) -> tuple[OrderLine, ...]
             lines.append(_describe(name, new, new.count).model_copy(update={"replaces": replaced}))
         elif new.count > old.count:
             lines.append(_describe(name, new, new.count - old.count))
+        elif new.count < old.count:
+            canceled = _describe(name, old, old.count - new.count)
+            lines.append(_describe(name, new, 0).model_copy(update={"replaces": canceled}))
     return tuple(lines)
 
 
@@ -35,7 +40,7 @@ def _describe(name: str, group: NodeGroup, quantity: int) -> OrderLine:
         machine=group.machine if listed and listed.value == group.cores else None,
         cores=group.cores,
         memory_bytes=group.memory,
-        unit_monthly_cost=group.price.per_h * HOURS_PER_MONTH if group.price else None,
+        unit_monthly_cost=_round_monthly(group.price) if group.price else None,
         price_date=source.rpartition(" as of ")[2] if source and " as of " in source else None,
     )
 
@@ -50,25 +55,30 @@ def measure_monthly_cost(scenario: Scenario) -> float | None:
     """Return the cost of the nodes that the user has stated, or None if one has no price."""
     assumed = {each.path[1] for each in scenario.assumptions if each.path[::2] == ("nodes", "role")}
     groups = [spec for name, spec in scenario.nodes.items() if name not in assumed]
-    price = sum_prices([(each.count, each.price) for each in groups])
-    return price.per_h * HOURS_PER_MONTH if price else None
+    if sum_prices([(each.count, each.price) for each in groups]) is None:
+        return None
+    return math.fsum(each.count * _round_monthly(each.price) for each in groups if each.price)
+
+
+def _round_monthly(price: Price) -> float:
+    """Return a price for a month in whole cents, so that the lines of an order add up."""
+    return round(price.per_h * HOURS_PER_MONTH, 2)
 
 
 def measure_added_cost(before: Scenario, after: Scenario) -> float | None:
     """Return what the changed hardware costs more in a month, or None if any of it has no price."""
     if (before.fabric, before.hypervisors) != (after.fabric, after.hypervisors):
         return None
-    added_per_h = 0.0
+    added = 0.0
     for name, new in after.nodes.items():
         old = before.nodes[name]
-        if all(
-            getattr(old, key) == getattr(new, key) for key in ("count", "cores", "memory", "nic")
-        ):
+        keys = ("count", "machine", "cores", "memory", "nic")
+        if all(getattr(old, key) == getattr(new, key) for key in keys):
             continue
         if not (old.price and new.price):
             return None
-        added_per_h += new.count * new.price.per_h - old.count * old.price.per_h
-    return added_per_h * HOURS_PER_MONTH
+        added += new.count * _round_monthly(new.price) - old.count * _round_monthly(old.price)
+    return added
 
 
 def find_alternative(search: HardwareSearch, chosen: Size) -> PurchaseAlternative | None:

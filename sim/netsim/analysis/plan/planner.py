@@ -33,12 +33,12 @@ from netsim.analysis.experiment.stopping import LOAD, POINT, Stopping, StoppingR
 from netsim.analysis.goals.goal import Goal
 from netsim.analysis.goals.spares import (
     NPlus,
+    describe_progress,
     explain_outcome,
     find_damage,
     iter_crashes,
     list_measured_checks,
     list_nodes_down,
-    verify,
     verify_matrix,
 )
 from netsim.analysis.hardware.offers import Offers
@@ -128,11 +128,15 @@ class CapacityPlanner:
         if self.options.on_step:
             self.options.on_step(step)
 
+    def create_goal(self, spares: NPlus) -> Goal:
+        """Return the test of the thresholds and of some losses."""
+        return Goal(self.runner, spares, self.options.max_runs)
+
     def prepare_search(
         self, today: Experiment, tiers: Sequence[Offers], spares: NPlus, **options: Any
     ) -> HardwareSearch:
         """Return the search for hardware. `HardwareSearch` describes the further options."""
-        goal = Goal(self.runner, spares, self.options.max_runs)
+        goal = self.create_goal(spares)
         return HardwareSearch(today, goal, tiers, on_step=self.announce, **options)
 
     def find_max_load(self, base: Experiment, name: str) -> PlanSummary:
@@ -264,7 +268,13 @@ class CapacityPlanner:
 
         The verdict is stored in `status`.
         """
-        self.record(None, verify(self.runner, base, self.rule, self.goal))
+        goal = self.create_goal(self.goal)
+        try:
+            found = goal.verify(base, self.rule)
+        except Interrupted:
+            self.notes.append(describe_progress(goal.losses))
+            raise
+        self.record(None, found)
         self.limiting_point = self.evaluated_points[0]
         self.status = self.limiting_point.status
         self.add_notes_about_points(None)

@@ -1,4 +1,4 @@
-"""Answers `netsim plan --load`: what to change and to buy for a load, in steps.
+"""Answers `plan --load`, and `--cheapest` for all groups: what to change and to buy, in steps.
 
 The plan arrives in stages: the calculated one, that for all nodes up, and that for the goals. The
 max loads and the worst failures come last, so an interruption keeps the steps. If no plan sustains
@@ -30,7 +30,7 @@ from netsim.analysis.failures.requested import simulate_in_full
 from netsim.analysis.failures.selection import parse_event_pattern
 from netsim.analysis.failures.thresholds import has_matrix_thresholds
 from netsim.analysis.goals.spares import NPlus, explain_outcome
-from netsim.analysis.hardware.offers import offer_growth
+from netsim.analysis.hardware.offers import Offers, offer_growth
 from netsim.analysis.hardware.search import Candidate, HardwareSearch
 from netsim.analysis.plan.order import find_alternative, measure_monthly_cost
 from netsim.analysis.plan.planner import CapacityPlanner
@@ -69,6 +69,8 @@ class Purchaser:
         goals: The events that the swarm must survive there.
         reload: Reads the user's files with some values of `--set`, at a multiple of the load.
         patcher: Edits copies of the user's files. None if they are not regular files.
+        savings: With `--cheapest`, the offers in place of those for growth.
+        memory_margin: See `Estimate`.
         purchase: The result so far, which an interruption keeps.
     """
 
@@ -78,6 +80,8 @@ class Purchaser:
     goals: Goals
     reload: Callable[[Mapping[str, str], float], Experiment]
     patcher: Patcher | None
+    savings: Offers | None = None
+    memory_margin: float | None = None
     purchase: Purchase | None = None
     _steps: Sequence[Step] = ()
     _for_goals: HardwareSearch | None = None
@@ -103,11 +107,18 @@ class Purchaser:
         with_goals = self._for_goals = self._prepare_search(self.load, has_goals=True)
         self._publish(with_goals, with_goals.calculate(), "calculated")
         has_goals = bool(self.goals.list_thresholds()) or has_matrix_thresholds(self.today.system)
-        search = self._prepare_search(self.load, has_goals=False) if has_goals else with_goals
-        if not self._run_search(search, "all_nodes" if has_goals else "verified"):
+        # The cheapest swarm for all nodes up would be no step toward one that meets the goals.
+        has_two_stages = has_goals and not self.savings
+        search = self._prepare_search(self.load, has_goals=False) if has_two_stages else with_goals
+        if self._run_search(search, "all_nodes" if has_two_stages else "verified"):
+            if has_two_stages:
+                self._meet_goals(search)
+        elif has_goals and self.savings:
+            self._set_steps(())
+            self._update(stage=None)
+            self._explain_missed_goal(search)
+        else:
             self._settle_for_less(search)
-        elif has_goals:
-            self._meet_goals(search)
         self._describe()
 
     def _update(self, **fields: Any) -> None:
@@ -128,8 +139,9 @@ class Purchaser:
 
         search = self.planner.prepare_search(
             replace(self.today, thresholds=kept).at_load(load),
-            offer_growth(self.today.system),
+            [self.savings] if self.savings else offer_growth(self.today.system),
             self.planner.goal if has_goals else NPlus(),
+            memory_margin=self.memory_margin,
             reload=reload,
             on_verify=announce,
             **known,
@@ -139,13 +151,15 @@ class Purchaser:
     def _run_search(self, search: HardwareSearch, stage: PurchaseStage) -> bool:
         """Run a search, and publish its plan if that is verified."""
         try:
-            is_verified = search.run()
+            search.run()
+            if self.savings:
+                search.prefer_today()
         except Interrupted:
             self._keep_unverified(search)
             raise
-        if is_verified:
+        if search.is_verified:
             self._accept(search, stage)
-        return is_verified
+        return search.is_verified
 
     def _keep_unverified(self, search: HardwareSearch) -> None:
         """Publish the best candidate for the user's goal. One for all nodes up does not meet it."""
@@ -170,7 +184,7 @@ class Purchaser:
         self._update(
             verified_rps=search.today.load_factor * self.purchase.current_rps,
             command=f"{command.format_for_shell()} {shlex.join(met)}".rstrip(),
-            alternative=find_alternative(search, search.best.size),
+            alternative=None if self.savings else find_alternative(search, search.best.size),
         )
         if stage == "verified":
             self.planner.status = "pass"
@@ -205,8 +219,10 @@ class Purchaser:
             bottlenecks=list(all_nodes.bottlenecks),
             reasons=dict(all_nodes.reasons),
         )
-        if self._run_search(search, "verified"):
-            return
+        if not self._run_search(search, "verified"):
+            self._explain_missed_goal(search)
+
+    def _explain_missed_goal(self, search: HardwareSearch) -> None:
         assert search.found is not None
         worst = search.found.worst
         check = worst.worst_check

@@ -22,6 +22,8 @@ from netsim.scenario.goals import Goals
 PlanStatus = Literal["found", "impossible", "pass", "fail", "inconclusive"]
 
 
+#: The group of `--cheapest` that stands for the whole swarm.
+ALL_GROUPS = "*"
 PurchaseStage = Literal["calculated", "search", "all_nodes", "verified"]
 MONTHS_PER_PERIOD = {"day": 12 / 365, "week": 84 / 365, "month": 1, "quarter": 3, "year": 12}
 
@@ -61,6 +63,7 @@ class PlanQuestion(AnalysisModel):
         zone_down: The same for one zone.
         zero_downtime: Whether rolling updates must fail no request.
         cheapest: Name of the node group whose cheapest machine type and count were searched for.
+            With `*`, it is all of them, and the answer is in `purchase`.
         margin: With `cheapest`, the further load and memory that the machines must allow for, as
             a fraction.
         accept: Services whose outage is accepted. Crashes that leave them no node are ignored.
@@ -190,12 +193,12 @@ class OrderLine(AnalysisModel):
 
     Attributes:
         group: The group.
-        quantity: The number of machines.
+        quantity: The number of machines. It is 0 if some are only canceled.
         machine: Their type, if the group has one.
         cores: The CPUs of each.
         memory_bytes: The memory of each, if it is known.
         unit_monthly_cost: The price of each. None if it is unknown.
-        replaces: The machines that they replace, if they are larger than today's.
+        replaces: Today's machines that are canceled in turn.
         price_date: The date of the catalog's price, if it is that.
     """
 
@@ -299,7 +302,8 @@ class PurchaseStep(AnalysisModel):
     """One step of a plan for a load.
 
     Attributes:
-        kind: "buy" for new or larger hardware, and "change" for what needs none.
+        kind: "buy" for new or larger hardware, "save" for cheaper hardware, and "change" for what
+            needs none.
         set: The step as values for `--set`, by path.
         monthly_cost: What its nodes cost more in a month. None if a price is unknown.
         changes: What to do.
@@ -309,10 +313,10 @@ class PurchaseStep(AnalysisModel):
         event: The failure or update that needs it, if the load alone does not.
         is_in_patch: False if it must be made by hand.
         order: The machines that it buys.
-        reason: What fails without it.
+        reason: What fails without it. For a saving, how busy it leaves the nodes.
     """
 
-    kind: Literal["change", "buy"]
+    kind: Literal["change", "buy", "save"]
     set: dict[str, str]
     monthly_cost: RoundedFloat | None
     changes: tuple[Message, ...]

@@ -19,6 +19,7 @@ from netsim.analysis.experiment.runner import Execution, open_runner
 from netsim.analysis.experiment.time_limit import limit_time
 from netsim.analysis.goals.spares import NPlus, list_redundancy_caveats, must_survive_spine
 from netsim.analysis.hardware.catalog import MachineType, load_machine_types
+from netsim.analysis.hardware.savings import offer_savings
 from netsim.analysis.inputs.loading import InputFiles, load
 from netsim.analysis.plan.forecast import DEFAULT_MONTHS, MAX_MONTHS, Forecaster
 from netsim.analysis.plan.nodes import GroupSizer, require_lasting_thresholds
@@ -30,6 +31,7 @@ from netsim.analysis.plan.planner import (
 )
 from netsim.analysis.plan.purchase import Purchaser
 from netsim.analysis.plan.result import (
+    ALL_GROUPS,
     PlanCandidate,
     PlanData,
     PlanManifest,
@@ -112,7 +114,7 @@ def plan(
     _validate_swarm(question, base)
     types: list[MachineType] = []
     catalog_notes: list[Message] = []
-    if question.cheapest:
+    if question.cheapest and not is_purchase:
         types, catalog_notes = load_machine_types(catalog, scenario.nodes[question.cheapest])
     if engine == "fast":
         precompile_engine(progress.on_compile, scenario)
@@ -131,6 +133,8 @@ def plan(
         if is_purchase:
             answer.summary = PlanSummary(unit="/s")
             answer.purchaser = _prepare_purchase(planner, file, given, base, question)
+            if question.cheapest:
+                catalog_notes = _seek_savings(answer.purchaser, catalog, question.margin)
             answer.purchaser.run()
         else:
             _run_search(planner, base, question, types, answer)
@@ -206,9 +210,23 @@ def _list_contradictions(
 
 
 def asks_for_purchase(question: PlanQuestion, overrides: Overrides) -> bool:
-    """Return whether a load is given with no other question."""
+    """Return whether a load is given with no other question, or all groups are to cost less."""
     has_load = overrides.load != 1 or overrides.load_rps or overrides.service_rps
-    return bool(has_load) and not question.has_search
+    return question.cheapest == ALL_GROUPS or (bool(has_load) and not question.has_search)
+
+
+def _seek_savings(
+    purchaser: Purchaser, catalog: str | os.PathLike[str] | None, margin: float
+) -> list[Message]:
+    """Let a plan choose among all machines, and return notes on those that it may not."""
+    if not any(group.price for group in purchaser.today.system.nodes.values()):
+        raise EngineError('--cheapest needs a "machine" or a "price" for the nodes, or a GROUP')
+    purchaser.load = float(f"{purchaser.load * (1 + margin):.9g}")
+    purchaser.memory_margin = margin
+    model = build_model(purchaser.today.loaded, audit=True)
+    purchaser.savings, notes = offer_savings(model, catalog, purchaser.load)
+    notes.append(message("analysis.machine_assumptions", services=[]))
+    return [*notes, message("analysis.margin", margin=margin)] if margin else notes
 
 
 def _prepare_purchase(
@@ -292,7 +310,9 @@ def _run_search(
 
 
 def _get_resized_group(question: PlanQuestion) -> str | None:
-    """Return the node group whose size the search varies, if there is one."""
+    """Return the node group whose size the search varies, if that is only one."""
+    if question.cheapest == ALL_GROUPS:
+        return None
     return question.min_nodes if question.cheapest is None else question.cheapest
 
 
@@ -362,6 +382,8 @@ def _apply_growth(
         raise EngineError('--growth needs a workload with "rate", or with "users" and "think_time"')
     if scenario.is_load_assumed:
         raise EngineError("--growth needs your current load: pass it with --load, such as 120/s")
+    if question.cheapest == ALL_GROUPS:
+        raise EngineError("--cheapest with --growth needs a GROUP; or pass the load, as --load 2x")
     if question.cheapest or question.min_nodes:
         month = question.months or DEFAULT_MONTHS
         factor = question.growth.compute_factor(month)
@@ -383,14 +405,14 @@ def _validate_plan_goal(question: PlanQuestion, *, has_catalog: bool, has_load: 
     if not (goals or question.goals.list_thresholds() or question.growth or has_load):
         raise EngineError(
             "nothing to plan: pass --load 3x, --growth 5%/month, --min-nodes GROUP or "
-            "--cheapest GROUP; netsim run reports the max load"
+            "--cheapest; netsim run reports the max load"
         )
     if question.months is not None and not (question.growth and 0 < question.months <= MAX_MONTHS):
         raise EngineError(f"--months requires --growth, and must be from 1 to {MAX_MONTHS}")
     if has_catalog and question.cheapest is None:
-        raise EngineError("--catalog requires --cheapest GROUP")
+        raise EngineError("--catalog requires --cheapest")
     if question.margin and question.cheapest is None:
-        raise EngineError("--margin requires --cheapest GROUP")
+        raise EngineError("--margin requires --cheapest")
     if not 0 <= question.margin <= MAX_MARGIN:
         raise EngineError(f"--margin must be from 0% to {MAX_MARGIN:.0%}")
     if question.accept and not (question.n_plus or question.zone_down or question.zero_downtime):

@@ -1,18 +1,20 @@
 """Divides the changes of a plan into steps, each with its reason.
 
-Settings come first, and then each group's purchase together with the replicas for it, the busiest
-group first. Replicas without their nodes would overload some of today's. A forced update ends the
-plan if Swarm would leave new nodes empty.
+Settings come first, with the replicas of services whose tasks are too busy on any nodes. Each
+group's purchase follows, the busiest group first, together with the replicas that spread a service
+over its nodes. These would overload some of today's. A forced update ends the plan if Swarm would
+leave new nodes empty.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from functools import reduce
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 from netsim.analysis.experiment.evidence import Evidence
 from netsim.analysis.goals.spares import explain_outcome
+from netsim.analysis.hardware.savings import list_local_stores
 from netsim.analysis.hardware.search import MIN_BOTTLENECK_UTILIZATION, Candidate, HardwareSearch
 from netsim.analysis.hardware.settings import group_alike, identify_change
 from netsim.analysis.plan.order import list_order_lines, measure_added_cost
@@ -33,11 +35,13 @@ class Step(NamedTuple):
         changes: The changes.
         reason: What fails without them.
         event: The event that needs them, if the load alone does not.
+        is_saving: Whether they give a group cheaper nodes.
     """
 
     changes: Changes
     reason: Message | None
     event: FailureCase | None = None
+    is_saving: bool = False
 
     @property
     def is_bought(self) -> bool:
@@ -53,16 +57,19 @@ class Step(NamedTuple):
 def divide_into_steps(search: HardwareSearch, candidate: Candidate) -> list[Step]:
     """Return the steps of a candidate."""
     today = search.today.system
-    purchases = candidate.size.list_purchases(today)
+    purchases = candidate.size.list_group_changes(today)
     hardware = search.ladder.describe({})[None]
     unchanged = search.estimate.evaluate(hardware).utilizations[0].tolist()
     busy = dict(zip(search.estimate.groups, unchanged, strict=True))
     groups = sorted(purchases, key=lambda name: -busy[name])
-    hosts = {part.name: part.shares for part in search.estimate.parts}
+    parts = {part.name: part for part in search.estimate.parts}
     replicas: dict[str | None, Changes] = {}
     for change in candidate.replicas:
-        service = str(change.instructions[0].params["service"])
-        group = next((name for name in reversed(groups) if name in hosts[service]), None)
+        params = change.instructions[0].params
+        part = parts[str(params["service"])]
+        group = next((name for name in reversed(groups) if name in part.shares), None)
+        if part.tasks >= int(str(params["new"])):
+            group = None
         replicas[group] = (*replicas.get(group, ()), change)
     free = filter(None, (*group_alike(candidate.settings), replicas.get(None, ())))
     steps = [_explain_settings(search, changes) for changes in free]
@@ -74,8 +81,24 @@ def divide_into_steps(search: HardwareSearch, candidate: Candidate) -> list[Step
         cheaper = [cost for cost in search.refusals if cost < candidate.size.cost_per_h]
         if busy[name] < MIN_BOTTLENECK_UTILIZATION and cheaper:
             reason = _explain_failure(search.refusals[max(cheaper)])
-        steps.append(Step((*purchases[name], *replicas.get(name, ())), reason))
+        added_cost = measure_added_cost(today, reduce(_apply, purchases[name], today))
+        is_saving = added_cost is not None and added_cost < 0
+        if is_saving:
+            utilization = candidate.size.utilizations[name]
+            reason = message("saving.busy", group=name, utilization=utilization, is_down=has_losses)
+        changes = (*_add_note_on_data(search, name, purchases[name]), *replicas.get(name, ()))
+        steps.append(Step(changes, reason, is_saving=is_saving))
     return steps
+
+
+def _add_note_on_data(search: HardwareSearch, group: str, changes: Changes) -> Changes:
+    """Return the changes of a group. If they replace its machines, their volumes must move."""
+    first, *others = changes
+    stores = list_local_stores(search.estimate.model, group)
+    if not stores or first.instructions[0].code != "change.machine":
+        return changes
+    note = message("saving.local_data", group=group, services=stores)
+    return first._replace(notes=(*first.notes, note)), *others
 
 
 def _explain_settings(search: HardwareSearch, changes: Changes) -> Step:
@@ -108,8 +131,9 @@ def describe_steps(
         after = reduce(_apply, step.changes, before)
         manual = patcher.edit(done).manual if patcher else done
         order = list_order_lines(before, after)
+        kind: Literal["buy", "change"] = "buy" if step.is_bought else "change"
         yield PurchaseStep(
-            kind="buy" if step.is_bought else "change",
+            kind="save" if step.is_saving else kind,
             set=dict(joined.cli_overrides),
             monthly_cost=measure_added_cost(before, after),
             changes=joined.instructions,

@@ -39,7 +39,7 @@ machine_assumptions: >-
   {%- if services %} Check that the memory is enough: there is no limit or reservation for {{ services | listed(limit=3) }}.{% endif %}
 margin: >-
   Each candidate must allow for {{ margin | percent }} more load, and for that much more memory than
-  its tasks' limits and reservations. Change this with --margin.
+  its tasks' limits and reservations, besides the node's own. Change this with --margin.
 try_fix: Run netsim fix with --n-plus to find a change that helps.
 accept_risk: To accept an outage of {{ service }} and plan the rest, add --accept {{ service }}.
 accepted: >-

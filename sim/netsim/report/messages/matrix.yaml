@@ -37,6 +37,12 @@ thresholds_unmet: >-
   {%- if reason %}: {{ reason }}{% endif %}
 no_spine_left: no other spine connects the racks
 no_failure_runs: the failures were not simulated
+losses_so_far: 'the test ended early: {{ losses | join("; ") }}'
+loss_so_far: >-
+  the loss of {{ target }}
+  {% if not runs %}was not simulated
+  {%- else %}{{ {"pass": "passed", "fail": "failed", "inconclusive": "was undecided"}[status] }}
+  {{ "in all" if is_decided else "in the first" }} {{ runs | plural("run") }}{% endif %}
 not_redundant: >-
   {% if down %}with {{ down | listed }} down, {% endif %}
   {%- if reason %}{{ reason }}{% else %}{{ threshold }} is {{ "missed" if is_certain else "undecided" }}{% endif %}

@@ -19,7 +19,7 @@ def build_order_table(lines: Sequence[OrderLine], currency: str | None) -> Forma
     """Return a row for each kind of machine to buy or to cancel, and one for their sum."""
     entries = []
     for line in lines:
-        entries.append(("Buy", line, 1))
+        entries += [("Buy", line, 1)] if line.quantity else []
         entries += [("Cancel", line.replaces, -1)] if line.replaces else []
     rows: list[tuple[str, ...]] = []
     totals = []
@@ -45,6 +45,9 @@ def describe_order(order: Sequence[OrderLine], currency: str | None) -> str:
     """Return a phrase such as `4 x cpx42 at 69.49 EUR for app`, with what that replaces."""
     texts = []
     for line in order:
+        if line.replaces and not line.quantity:
+            texts.append(f"{_describe_machines(line.replaces, currency)} fewer for {line.group}")
+            continue
         old = f", replacing {_describe_machines(line.replaces, currency)}" if line.replaces else ""
         texts.append(f"{_describe_machines(line, currency)} for {line.group}{old}")
     return "; ".join(texts)

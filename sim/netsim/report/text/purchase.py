@@ -12,7 +12,7 @@ from netsim.analysis.plan.result import (
     PurchaseStep,
 )
 from netsim.core.file_patch import format_apply_command
-from netsim.core.formatting import format_count, format_rps, join_with_conjunction
+from netsim.core.formatting import format_count, format_percent, format_rps, join_with_conjunction
 from netsim.core.portability import quote_set_options
 from netsim.core.stats.intervals import Estimate
 from netsim.report.messages import render
@@ -81,6 +81,8 @@ class PurchaseText:
         """The question, for a reader who has not asked it."""
         current = format_rps(self.purchase.current_rps)
         now = "" if current == format_rps(self.purchase.load_rps) else f"The load is {current}. "
+        if self.plan.question.cheapest:
+            return f"{now}What is the cheapest swarm for {self.plan.scenario.name} at {self.goal}?"
         return f"{now}What does {self.plan.scenario.name} need for {self.goal}?"
 
     @property
@@ -117,16 +119,22 @@ class PurchaseText:
 
     def _summarize_steps(self) -> str:
         steps = self.purchase.steps
+        cost = self.purchase.monthly_cost
+        if cost is not None and cost < 0:
+            today = self.purchase.current_monthly_cost
+            share = f" ({format_percent(-cost / today, 2)})" if today else ""
+            saved = f"{self._format_cost(-cost)} a month{share}"
+            return f"It takes {format_count(len(steps), 'step')}, and saves {saved}."
         changes = sum(each.kind == "change" for each in steps)
-        bought = sum(each.kind == "buy" for each in steps)
+        bought = sum(each.kind != "change" for each in steps)
         machines = sum(line.quantity for each in steps for line in each.order)
         others = sum(each.kind == "buy" and not each.order for each in steps)
         if not steps:
-            return "Nothing has to change."
+            is_saving = self.plan.question.cheapest
+            return "No cheaper swarm was found." if is_saving else "Nothing has to change."
         if not bought:
             return f"It takes {format_count(changes, 'free change')}, and no purchase."
         free = f"{format_count(changes, 'free change')} and " if changes else ""
-        cost = self.purchase.monthly_cost
         price = (
             "at an unknown price" if cost is None else f"for {self._format_cost(cost)} more a month"
         )
@@ -152,6 +160,8 @@ class PurchaseText:
             today += f"; afterward: {self._format_cost(purchase.new_monthly_cost)}"
         if purchase.monthly_cost is None:
             yield "Added cost", "unknown", "the new hardware has no price"
+        elif purchase.monthly_cost < 0:
+            yield "Saving", f"{self._format_cost(-purchase.monthly_cost)} a month", today
         elif purchase.steps or self.plan.status == "pass":
             yield "Added cost", f"{self._format_cost(purchase.monthly_cost)} a month", today
 
@@ -199,7 +209,9 @@ class PurchaseText:
             text += f" Then cancel the old {describe_order(old, self.plan.currency)}."
         if step.event:
             text += f" It is needed {format_failure_condition(step.event)}."
-        if step.reason:
+        if step.reason and step.kind == "save":
+            text += f" {to_sentence(render(step.reason))}"
+        elif step.reason:
             text += f" Otherwise, {render(step.reason)}."
         return self._rename(text)
 
@@ -268,7 +280,7 @@ class PurchaseText:
         yield from list_default_notes(Summary(assumptions=purchase.defaults))[:MAX_ASSUMPTIONS]
         if purchase.steps and not name_tolerated_failures(self.plan):
             yield "The plan leaves no room for a lost node. To add that, use --n-plus 1."
-        if any(each.kind == "buy" for each in purchase.steps):
+        if any(each.kind != "change" for each in purchase.steps):
             yield "The costs are for nodes only, without traffic, storage or discounts."
 
     def list_notes(self) -> Iterator[str]:
@@ -336,7 +348,8 @@ def describe_stage(purchase: Purchase, currency: str | None) -> str:
     parts = [join_with_conjunction(settings, limit=MAX_NAMED_CHANGES)] if settings else []
     if order:
         cost = purchase.monthly_cost
-        price = "" if cost is None else f", for {format_price(cost, currency)} more a month"
+        more = "less" if cost and cost < 0 else "more"
+        price = "" if cost is None else f", for {format_price(abs(cost), currency)} {more} a month"
         parts.append(f"buy {describe_order(order, currency)}{price}")
     title = _STAGE_TITLES[purchase.stage or "calculated"]
     return f"{title}: {'; '.join(parts) or 'nothing has to change'}."
