@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shutil
+from itertools import count
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -11,6 +12,7 @@ import pytest
 import netsim
 from netsim.analysis.experiment import time_limit
 from netsim.analysis.experiment.confidence import Confidence
+from netsim.analysis.experiment.run_store import RunStore
 from netsim.analysis.fix.fixer import Fixer
 from netsim.analysis.goals.goal import Goal
 from netsim.cli.main import main
@@ -74,3 +76,27 @@ def test_fix_saves_its_unverified_patch_but_does_not_apply_it(monkeypatch, file:
     assert (code, file.read_text()) == (98, before)
     assert netsim.load_result(out).manifest.timed_out
     assert (out / "fix.patch").read_text()
+
+
+@pytest.mark.parametrize("runs", [1, 3, 8, 20, 50, 120])
+@pytest.mark.parametrize(
+    "question",
+    [
+        "plan --load=8x --n-plus=1",
+        "plan --min-nodes=node --n-plus=1",
+        "plan --n-plus=1",
+        "fix --load=8x --n-plus=1",
+    ],
+)
+def test_no_ending_passes_what_is_unverified(monkeypatch, file: Path, question, runs: int) -> None:
+    started = count(1)
+    end_time_at(monkeypatch, RunStore, "fetch_run", lambda *_: next(started) == runs)
+    command, *options = question.split()
+    out = file.with_name("out")
+
+    code = main([command, str(file), *options, "--max-time=1m", "--jobs=1", f"--out={out}"])
+
+    answer = netsim.load_result(out)
+    purchase = getattr(answer, "purchase", None)
+    is_complete = not answer.manifest.timed_out or (purchase and purchase.stage == "verified")
+    assert code == (0 if is_complete else 98)

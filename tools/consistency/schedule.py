@@ -33,6 +33,7 @@ from tools.consistency import (  # noqa: F401 (importing a module registers its 
     large_failover,
     limits,
     max_load,
+    patches,
     purchase,
     queues,
     recommendations,
