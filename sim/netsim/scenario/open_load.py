@@ -78,14 +78,17 @@ def list_least_loaded_groups(scenario: Scenario) -> list[set[str]]:
 @cached_for_any_load
 def list_optional_endpoints(scenario: Scenario, workload: str) -> Set[str]:
     """Return the endpoints that a workload's requests wait for only through an optional call."""
-    required = list_awaited_endpoints(scenario, workload, with_optional=False)
+    required = _find_awaited(scenario, workload, with_optional=False)
     return list_awaited_endpoints(scenario, workload) - required
 
 
-def list_awaited_endpoints(
-    scenario: Scenario, workload: str, *, with_optional: bool = True
-) -> Set[str]:
+@cached_for_any_load
+def list_awaited_endpoints(scenario: Scenario, workload: str) -> Set[str]:
     """Return the sender of a workload, and the endpoints that its requests can wait for."""
+    return _find_awaited(scenario, workload, with_optional=True)
+
+
+def _find_awaited(scenario: Scenario, workload: str, *, with_optional: bool) -> Set[str]:
     graph = get_call_graph(scenario)
 
     def follow(name: str) -> Iterator[str]:

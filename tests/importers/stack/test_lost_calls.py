@@ -316,3 +316,13 @@ def test_traefik_of_another_stack_needs_a_port_too(load_services, labels, effect
     web = APP | {"deploy": {"labels": labels}, "networks": ["shared"]}
 
     assert list_effects(load_services({"web": web})) == effects
+
+
+@pytest.mark.parametrize(("provider", "is_off"), [(".exposedByDefault", False), ("", True)])
+def test_any_setting_of_a_provider_turns_it_on(load_services, provider, is_off):
+    command = [f"--providers.swarm{provider}=false", "--entrypoints.web.address=:80"]
+    traefik = {"image": "traefik:v3.3", "command": command, "ports": ["80:80"], "volumes": [SOCKET]}
+    traefik["deploy"] = {"placement": {"constraints": ["node.role == manager"]}}
+    web = APP | {"deploy": {"labels": [RULE, PORT, "traefik.enable=true"]}}
+
+    assert bool(list_effects(load_services({"traefik": traefik, "web": web}))) == is_off

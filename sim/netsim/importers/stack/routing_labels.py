@@ -28,7 +28,12 @@ def read_known_options(service: StackService) -> list[Directive] | None:
 
 def list_providers(options: Sequence[Directive]) -> set[str]:
     """Return the providers that static options turn on. `swarm` also stands for `swarmMode`."""
-    enabled = [each.name for each in options if each.value.lower() != "false"]
+    # Any setting of a provider turns it on, even one that is false.
+    switches = (
+        x for x in options if re.fullmatch(r"(providers\.)?(\w+|docker\.swarmmode)", x.name)
+    )
+    off = {each.name for each in switches if each.value.lower() == "false"}
+    enabled = [each.name for each in options if each.name not in off]
     # Version 1 has no prefix.
     names = {
         x.removeprefix("providers.") for x in enabled if re.match(r"providers\.|docker|file", x)
