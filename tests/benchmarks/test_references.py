@@ -24,9 +24,6 @@ REFERENCES = json.loads((FOLDER / "references.json").read_bytes())
 HARMFUL_FAILURES = 500
 #: The first screen has at least this many rows.
 SHOWN_ROWS = 3
-#: An open miss: the verdict and the max load leave too little of the budget for its updates, one
-#: of which loses data.
-WORST_ROW_IS_MISSED = {"grocer"}
 
 
 class Row(NamedTuple):
@@ -56,7 +53,7 @@ def list_understated_rows(result: netsim.Result, rows: list[Row]) -> list[Row]:
         wanted
         for wanted, row in pairs
         if row.projected_failures < wanted.failures / 2
-        if not (row.may_be_overloaded or row.method == "screened")
+        if not row.may_be_overloaded
     ]
 
 
@@ -78,5 +75,4 @@ def test_default_answer_agrees_with_its_reference(name: str) -> None:
     assert result.status == reference["verdict"]
     assert round(max_load.low) <= wanted["low"] < wanted["value"] <= round(max_load.high)
     assert list_understated_rows(result, rows) == []
-    is_shown = find_row(result, rows[0]) in result.summary.failure_matrix[:SHOWN_ROWS]
-    assert is_shown == (name not in WORST_ROW_IS_MISSED)
+    assert find_row(result, rows[0]) in result.summary.failure_matrix[:SHOWN_ROWS]

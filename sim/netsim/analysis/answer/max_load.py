@@ -57,7 +57,7 @@ class _Limit:
             self._proposed = self._search.run(answer.verdict)
             if self._proposed.sustained >= 1:
                 # Ties between many limits take many runs, which must not crowd out the rows.
-                answer.runner.set_need(Need.ADVICE, after_s=answer.runner.allowances.bracket_s)
+                answer.runner.set_need(Need.COVERAGE, after_s=answer.runner.allowances.bracket_s)
             self._bottlenecks = find_bottlenecks(answer.runner, self._proposed)
         except ENDINGS:
             if known := self._proposed or self._search.recall():

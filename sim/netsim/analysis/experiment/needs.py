@@ -20,6 +20,7 @@ class Need(IntEnum):
         OUTAGE: The first run of each row.
         CONFIRMATION: The worst row at the full rate.
         ADVICE: A cure for the worst problem.
+        COVERAGE: A tie between bottlenecks, and the crashes for which only alike ones stand in.
         DOUBT: The rows whose first run may not stand for the whole event.
         LOW_END: A plain verdict at the low end of the max load.
         DETAIL: Further cures, and the rows that have a stand-in.
@@ -32,6 +33,7 @@ class Need(IntEnum):
     OUTAGE = auto()
     CONFIRMATION = auto()
     ADVICE = auto()
+    COVERAGE = auto()
     DOUBT = auto()
     LOW_END = auto()
     DETAIL = auto()

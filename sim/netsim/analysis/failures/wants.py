@@ -3,7 +3,8 @@
 | Need           | Run                                                                           |
 |----------------|-------------------------------------------------------------------------------|
 | `OUTAGE`       | The first one: whole if the matrix is small, else light, sampled and shared   |
-| `CONFIRMATION` | The worst row and its rival at the full rate, then crashes of unhit services  |
+| `CONFIRMATION` | The worst row and its likeliest rival at the full rate, and cheap averages    |
+| `COVERAGE`     | The first one of a crash that hits new services, but has an alike stand-in    |
 | `DOUBT`        | More of an event whose run may not stand for it, by its worst case            |
 | `DETAIL`       | The first one of a row with a stand-in, or a higher share for a small count   |
 | `PRECISION`    | The whole event at the full load, and then further runs to average            |
@@ -133,7 +134,7 @@ class Wants:
         need = Need.OUTAGE
         if series in self._matrix.stand_ins and series.row_kind != "update":
             # The first pass hits every service, but such crashes rarely fit into one run.
-            need = Need.CONFIRMATION if series in self._unhit else Need.DETAIL
+            need = Need.COVERAGE if series in self._unhit else Need.DETAIL
         if self._is_large and is_shareable(series):
             extent = choose_shared_extent(series, self._share)
             return self._want_shared(series, need, self._stakes[series], extent)
