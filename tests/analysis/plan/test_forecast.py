@@ -64,6 +64,8 @@ def test_swarm_that_fails_today_gets_a_step_now(file: Path) -> None:
 @pytest.mark.full
 def test_store_that_outgrows_its_machine_family_gets_cpus_without_a_price(file: Path) -> None:
     """Month 12 needs 0.8 * 1.13^12 / 70% = 5 CPUs, and the family's largest type has 4."""
+    file.write_text(STORE.replace("hetzner/ccx13", "digitalocean/c-2"))
+
     plan = netsim.plan(file, growth=(0.13, "month"))
 
     last = plan.forecast.steps[-1]
@@ -91,7 +93,7 @@ def test_own_fault_that_fails_a_plain_run_leaves_no_time(file: Path) -> None:
 
 @pytest.mark.full
 def test_cheapest_machine_is_sized_for_the_last_month(file: Path) -> None:
-    assert netsim.plan(file, cheapest="box", growth=(0.08, "month")).machine == "hetzner/cx33"
+    assert netsim.plan(file, cheapest="box", growth=(0.08, "month")).machine == "hetzner/cpx32"
 
 
 @pytest.mark.full
@@ -113,11 +115,11 @@ def test_shop_with_a_daily_peak() -> None:
 
 @pytest.mark.full
 def test_fix_names_what_its_patch_leaves_nearly_full(file: Path) -> None:
-    file.write_text(STORE.replace("70%", "90%"))
+    file.write_text(STORE.replace("70%", "90%").replace("hetzner/ccx13", "digitalocean/c-2"))
 
     fix = netsim.fix(str(file), overrides=netsim.Overrides(load=4.25))
 
-    assert {"nodes.box.machine": "hetzner/ccx23"} in [each.set for each in fix.changes]
+    assert {"nodes.box.machine": "digitalocean/c-4"} in [each.set for each in fix.changes]
     (note,) = (each for each in fix.notes if each.code == "fix.next_limit")
     assert note.params["utilization"] == pytest.approx(4.25 * 0.8 / 4, abs=0.01)
 

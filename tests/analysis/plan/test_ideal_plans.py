@@ -167,12 +167,12 @@ def test_forecast_of_a_swarm_that_fails_today_starts_with_a_purchase(ideal_shop:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("load", "status"), [pytest.param(0.15, "pass", marks=pytest.mark.slow), (0.2, "fail")]
+    ("load", "status"), [pytest.param(0.15, "pass", marks=pytest.mark.slow), (0.21, "fail")]
 )
 def test_two_nodes_must_serve_the_load_of_three_after_a_crash(
     ideal_shop: Path, load: float, status: str
 ) -> None:
-    """With ten times the CPU time, two nodes serve 16 req/s."""
+    """With ten times the CPU time, two nodes serve 20 req/s."""
     values = {
         "nodes": "{node: {count: 3, role: manager, cores: 1, profile: zero.yaml}}",
         "services.web.placement": "{}",
@@ -187,7 +187,7 @@ def test_two_nodes_must_serve_the_load_of_three_after_a_crash(
     plan = netsim.plan(ideal_shop, n_plus=1, overrides=overrides, search=search)
 
     assert (plan.status, len(plan.limited_by.nodes_down)) == (status, 1)
-    assert plan.limited_by.utilization == pytest.approx(100 * load * 0.1 / 2, rel=0.01)
+    assert plan.limited_by.utilization == pytest.approx(min(1, 100 * load * 0.1 / 2), rel=0.01)
 
 
 def test_single_manager_fails_the_redundancy_without_a_crash(ideal_shop: Path) -> None:

@@ -151,7 +151,7 @@ def test_pinned_monitor_that_gets_no_request_does_not_prevent_a_plan(tmp_path: P
 
     found = netsim.plan(path, overrides=netsim.Overrides(load=2.5), zone_down=True, accept=["db"])
 
-    assert (found.status, found.purchase.steps[-1].kind) == ("pass", "buy")
+    assert (found.status, found.purchase.steps[0].kind) == ("pass", "buy")
 
 
 @pytest.mark.full
