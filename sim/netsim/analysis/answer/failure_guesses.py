@@ -21,7 +21,7 @@ from netsim.analysis.answer.state import Answer
 from netsim.analysis.answer.step import Step
 from netsim.analysis.experiment.evidence import Evidence, find_worst
 from netsim.analysis.experiment.experiment import Experiment
-from netsim.analysis.experiment.judging import judge_guess
+from netsim.analysis.experiment.judging import collect_checks, judge_guess
 from netsim.analysis.experiment.needs import Need, OutOfBudget
 from netsim.analysis.experiment.stopping import CHANGE
 from netsim.analysis.failures.matrix import FailureMatrix
@@ -32,13 +32,13 @@ from netsim.results.schema.thresholds import Status, ThresholdResult
 from netsim.scenario.thresholds import parse_thresholds
 
 
-def _collect_checks(answer: Answer) -> Evidence:
+def _collect_found(answer: Answer) -> Evidence:
     matrix_checks = answer.matrix.list_checks() if answer.matrix else []
-    return Evidence(answer.base, [*matrix_checks, *answer.redundancy_checks])
+    return collect_checks(answer.base, [*matrix_checks, *answer.redundancy_checks])
 
 
 def _run(answer: Answer) -> None:
-    found = _collect_checks(answer)
+    found = _collect_found(answer)
     own_status = find_worst(answer.verdict).status
     is_pass = found.status == own_status == "pass"
     if not found.checks or not (is_pass or found.status == "fail" != own_status):
@@ -83,14 +83,14 @@ def _decide_with(answer: Answer, variant: Experiment, *, is_pass: bool) -> Evide
         checks = matrix.list_checks()
     if all(check.status != "fail" for check in checks):
         checks += decide_redundancy(answer.runner, variant)
-    return Evidence(variant, checks)
+    return collect_checks(variant, checks)
 
 
 def _fails_in_first_runs(matrix: FailureMatrix) -> bool:
     """Give each covered row one run. Only a value that misses its limit is worth repeating."""
     covered = [series for series in matrix.series if matrix.is_covered(series.case.description)]
     simulate_in_full(matrix, covered)
-    return Evidence(matrix.base, matrix.list_checks()).point_status == "fail"
+    return collect_checks(matrix.base, matrix.list_checks()).point_status == "fail"
 
 
 def _withhold(
@@ -104,7 +104,7 @@ def _withhold(
 
 def apply_failure_guess(answer: Answer, checks: Sequence[ThresholdResult]) -> list[ThresholdResult]:
     """Return the checks of a result, without a verdict on failures that a guess decides."""
-    on_failures = Evidence(answer.base, [each for each in checks if each.needs_matrix])
+    on_failures = collect_checks(answer.base, [each for each in checks if each.needs_matrix])
     verdict = judge_guess([on_failures], *answer.failure_guess) if answer.failure_guess else None
     if verdict is None:
         return list(checks)

@@ -139,6 +139,11 @@ def judge_matrix(base: Experiment, matrix: Summary) -> Evidence:
     return Evidence(base, checks)
 
 
+def collect_checks(experiment: Experiment, checks: Sequence[ThresholdResult]) -> Evidence:
+    """Return the evidence of checks that several other experiments have decided."""
+    return Evidence(experiment, checks)
+
+
 def judge_event_runs(
     experiment: Experiment, event: Event, model: Model, runs: Sequence[CaseRun]
 ) -> Evidence:
