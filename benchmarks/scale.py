@@ -175,14 +175,15 @@ def format_results(results: dict[str, Figures]) -> str:
                     f"{each[key]:,.0f}" if key in each else "-"
                     for key in ("nodes", "tasks", "load_rps")
                 ),
+                f"{each['work_s']:,.0f} s" if each.get("work_s") else "-",
                 "over " * each["is_stopped"] + f"{each['cpu_s']:,.0f} s",
                 f"{each['peak_mib']:,} MiB",
                 each.get("verdict", "-"),
                 f"{value} ({low} to {high})" if rps else "-",
             ]
         )
-    header = "Case", "Nodes", "Tasks", "Load (req/s)", "CPU time", "Peak memory", "Verdict"
-    return format_table([*header, "Max load (req/s, 95% CI)"], rows)
+    header = "Case", "Nodes", "Tasks", "Load (req/s)", "Work", "CPU time", "Peak memory"
+    return format_table([*header, "Verdict", "Max load (req/s, 95% CI)"], rows)
 
 
 def compare_with_baseline(case: str, figures: Figures, baseline: Settings) -> str:

@@ -11,7 +11,6 @@ import re
 import shutil
 import sys
 import tempfile
-import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
@@ -22,7 +21,6 @@ from playwright.sync_api import Page, sync_playwright
 
 from netsim.cli.errors import ExitCode
 from netsim.results.io import REPORT_FILE
-from netsim.simulation.runner.precompile import precompile_engine
 from tools.pages import CodeBlock, read_code_blocks, run_block
 from tools.static_charts import make_charts_static
 from tools.tables import ROOT
@@ -151,13 +149,12 @@ def _list_readme_blocks(language: str) -> list[CodeBlock]:
     return [block for block in read_code_blocks(README_PAGE) if block.language == language]
 
 
-def update_readme(output: str, wait_s: float) -> None:
-    """Replace the README's outputs, and the wait for the first."""
+def update_readme(output: str) -> None:
+    """Replace the README's outputs."""
     file = ROOT / "README.md"
     sample, screen, swept, printed = (block.text for block in _list_readme_blocks("text"))
     (script,) = _list_readme_blocks("python")
     text = file.read_text(encoding="utf-8").replace(sample, shorten_output(output))
-    text = re.sub(r"\d+(?= s on two cores)", f"{round(wait_s, -1):.0f}", text, count=1)
     with tempfile.TemporaryDirectory() as scratch:
         text = text.replace(screen, run_readme_stack(Path(scratch)))
         prepare_readme_sweep(Path(scratch))
@@ -172,16 +169,13 @@ def record_reports(names: Sequence[str] = ()) -> None:
     browser = next(filter(None, map(shutil.which, BROWSER_NAMES)), None)
     if browser is None:
         sys.exit("cannot take screenshots: install Chromium or Google Chrome")
-    precompile_engine(everything=True)  # It must not count toward the README's wait.
     for name in names or EXAMPLES:
         with tempfile.TemporaryDirectory() as scratch:
-            start_s = time.perf_counter()
             output = run_example(name, Path(scratch))
-            wait_s = time.perf_counter() - start_s
             print(output, flush=True)
             html = Path(scratch, "out", name, REPORT_FILE).read_text(encoding="utf-8")
         if name == README_EXAMPLE:
-            update_readme(output, wait_s)
+            update_readme(output)
         with open_report(browser, html) as page:
             static_html = make_charts_static(page, html)
         (ROOT / "reports" / f"{name}.html").write_text(static_html, encoding="utf-8")
