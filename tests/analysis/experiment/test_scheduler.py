@@ -208,3 +208,14 @@ def test_reserve_is_left_to_what_the_answer_needs_most() -> None:
 
     assert (cheap.work_s, cheap.expected_s) == (45, 50)
     assert (costly.work_s, costly.expected_s) == (60, 100)
+
+
+def test_answer_without_rows_leaves_the_reserve_unused() -> None:
+    advice = Runs("advice", Need.ADVICE, 30, 30)
+    advice.started = []
+    scheduler = advice.scheduler = Scheduler(Executor(), Budget((100,), reserve_s=50))
+
+    scheduler.forgo_reserve()
+    scheduler.run(lambda: [advice])
+
+    assert (scheduler.work_s, advice.ending) == (30, OutOfBudget)

@@ -117,6 +117,7 @@ class Scheduler:
         self.on_award: Callable[[Figure], None] = lambda figure: None
         self._budget = budget
         self._round = 0
+        self._has_reserve = True
         self._has_run = False  # Without a first run, there would be no result.
         self._verdict_s = 0.0
         self._under_way = dict[Figure, _Refinement]()
@@ -143,6 +144,10 @@ class Scheduler:
         """Give a command that goes on after an answer the same budget again."""
         limits_s = self._budget.limits_s
         self._budget = self._budget._replace(limits_s=(*limits_s, 2 * limits_s[-1]))
+
+    def forgo_reserve(self) -> None:
+        """Leave the reserve unused. It is sized for rows, and this answer has none."""
+        self._has_reserve = False
 
     def admits(self, need: Need) -> bool:
         """Return whether the sequence goes on to a need, if its budget lasts."""
@@ -258,7 +263,7 @@ class Scheduler:
         is_last_round = self._round + 1 == len(self._budget.limits_s)
         if not self.admits(need) or (need is Need.PRECISION and not is_last_round):
             return -math.inf
-        reserve_s = self._budget.reserve_s if need > Need.ADVICE else 0.0
+        reserve_s = 0.0 if self._has_reserve and need <= Need.ADVICE else self._budget.reserve_s
         return self._compute_limit_s(self._round) - reserve_s - self.work_s
 
     def _fits(self, entry: _Entry) -> bool:
