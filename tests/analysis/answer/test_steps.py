@@ -8,10 +8,13 @@ from typing import Any
 import pytest
 
 from netsim.analysis.answer import curve, max_load
+from netsim.analysis.answer.possible_problems import ALL_ROW_CURES
 from netsim.analysis.answer.state import Answer
+from netsim.analysis.answer.step import StepFigure
 from netsim.analysis.capacity.bisection import SearchResult
 from netsim.analysis.capacity.result import MaxLoad
 from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.needs import Need
 from netsim.analysis.experiment.run_length import RunLength
 from netsim.core.stats.intervals import Estimate
 from netsim.results.schema.summary import Summary
@@ -50,3 +53,11 @@ def test_max_load_needs_requests_whose_rate_can_grow() -> None:
     assert is_needed("users", "rate: 9/s")
     assert not is_needed(None, "rate: 9/s")
     assert not is_needed("users", "users: 5")
+
+
+def test_further_cures_come_after_the_whole_run_of_a_row_with_failures() -> None:
+    answer = Answer(None, BASE, None)
+
+    priority = StepFigure(ALL_ROW_CURES, answer, lambda step: None).get_priority()
+
+    assert (priority.need, priority.stake) == (Need.PRECISION, 0)

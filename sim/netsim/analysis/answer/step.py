@@ -61,7 +61,9 @@ class StepFigure:
         if not self.is_open:
             return None
         need = self.step.need
-        return Priority(need if isinstance(need, Need) else need(self._answer))
+        need = need if isinstance(need, Need) else need(self._answer)
+        # Further advice can outlast the budget, so the rows with failures are confirmed before it.
+        return Priority(need, stake=0.0) if need is Need.PRECISION else Priority(need)
 
     def refine(self) -> None:
         """Run the step if it is needed.
