@@ -193,6 +193,7 @@ class OpenRun:
         self._deadline_s = deadline_s
         self._is_timed_out = False
         self._command = command
+        self._has_shown_runs = False
         self._steps = steps
         self._progress = progress
         self._started_at_s = time.perf_counter()
@@ -228,7 +229,10 @@ class OpenRun:
         if step is THRESHOLDS:
             self.finish_own_runs()
         is_final_range = step is CAPACITY_RANGE and self.answer.summary.range_per_s
-        if (step is GUESSES and not self.answer.version[0]) or is_final_range:
+        # A needless step is asked again whenever the answer changes.
+        is_first = step is GUESSES and not (self._has_shown_runs or self.answer.version[0])
+        self._has_shown_runs |= is_first
+        if is_first or is_final_range:
             self._show_partial_result()
 
     def _show_partial_result(self) -> None:
