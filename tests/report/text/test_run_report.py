@@ -18,6 +18,7 @@ from netsim.report.text.layout import format_table
 from netsim.report.text.markdown import render_run_markdown
 from netsim.report.text.sections import Length, TextSection, TextTable
 from netsim.report.text.terminal import render_run
+from netsim.results.figures.capacity import find_next_limit
 from netsim.results.schema.summary import BottleneckPart, Capacity, ResourceLimit
 from tests.report.text import sample_results as samples
 from tests.report.text.sample_results import make_result, make_threshold
@@ -286,3 +287,17 @@ def test_part_of_a_joint_bottleneck_is_not_the_next_limit() -> None:
             limits=limits,
         )
         assert bool(describe_next_limit(capacity)) is is_named
+
+
+def test_rate_limit_of_an_external_service_is_not_also_the_next_limit() -> None:
+    limits = [
+        ResourceLimit(
+            resource="bank/external_rate", kind="external_rate", owner="bank", factor=2.2
+        ),
+        ResourceLimit(resource="app-6/cpu", kind="cpu", owner="app", factor=3.8),
+    ]
+    name = message("bottleneck.external_limit", service="bank", connections=None)
+    cause = Cause(code="rate_limit", where="bank", message=name)
+    capacity = Capacity(factor=Estimate(2.1), rps=Estimate(1900), cause=cause, limits=limits)
+
+    assert find_next_limit(capacity) == limits[1]

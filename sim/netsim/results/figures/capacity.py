@@ -17,6 +17,8 @@ from netsim.results.schema.summary import (
 
 #: A limit at more than this multiple of both the first one and the current load decides nothing.
 MAX_LIMIT_RATIO = 10
+#: The kinds of limits whose cause has another name.
+_CAUSE_BY_KIND = {"packet_rate": "link", "pool": "client_pool", "external_rate": "rate_limit"}
 
 
 def list_bottleneck_names(summary: Summary) -> set[object]:
@@ -70,8 +72,7 @@ def find_next_limit(capacity: Capacity | None) -> ResourceLimit | None:
     others = (
         each
         for each in capacity.limits
-        if (each.kind.replace("packet_rate", "link").replace("pool", "client_pool"), each.owner)
-        != (cause.code, cause.where)
+        if (_CAUSE_BY_KIND.get(each.kind, each.kind), each.owner) != (cause.code, cause.where)
         and resource_label(each.resource) != cause.message
         and all(each.resource != part.resource for part in capacity.bottlenecks)
         and capacity.factor.value <= each.factor <= MAX_LIMIT_RATIO * max(1, capacity.factor.value)
