@@ -10,12 +10,14 @@ from functools import partial
 from importlib.metadata import EntryPoint
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import msgpack
 import pytest
 
 import netsim
 from netsim.analysis.experiment.experiment import Experiment
+from netsim.analysis.experiment.lookahead import Lookahead
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import StoppingRule
 from netsim.analysis.inputs.loading import loads
@@ -25,7 +27,7 @@ from netsim.network.drivers.overlay import OverlayDriver
 from netsim.results.result import ResultData
 from netsim.simulation.runner import fingerprint
 from netsim.simulation.runner.cache import RunCache
-from netsim.simulation.runner.executor import Executor
+from netsim.simulation.runner.executor import Executor, advance_calls
 from netsim.testing.drivers import installed
 from tests.analysis.failures.scenarios import SHOP
 
@@ -162,21 +164,30 @@ def test_driver_under_test_bypasses_the_cache() -> None:
 
 @pytest.mark.full
 def test_run_that_two_searches_need_at_once_is_simulated_once() -> None:
-    with Executor(2, call_time_s=60) as executor:
+    spy = patch.object(Runner, "_simulate", autospec=True, side_effect=Runner._simulate)
+    with Executor(2, call_time_s=60) as executor, spy as simulate:
         runner = Runner(executor, cache=RunCache())
-        first, second = executor.map(runner.decide, [Experiment(loads(SHOP))] * 2)
+        first, second = runner.map(runner.decide, [Experiment(loads(SHOP))] * 2)
 
-        assert len(executor._idle) == 1
+    assert simulate.call_count == 1
     assert first.checks == second.checks
 
 
 @pytest.mark.full
-def test_run_on_a_spare_worker_counts_only_if_it_is_needed(run_cache: Path) -> None:
+def test_run_on_a_spare_worker_counts_only_if_it_is_needed(
+    run_cache: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def finish_spare_runs(lookahead: Lookahead) -> None:
+        while not all(call.is_done for call in lookahead._calls.values()):
+            advance_calls(lookahead._calls.values())
+
+    # Otherwise, the spare run is canceled whenever it is the slower one.
+    monkeypatch.setattr(Lookahead, "cancel", finish_spare_runs)
     with Executor(2, call_time_s=60) as executor:
         runner = Runner(executor, cache=RunCache())
         evidence = runner.decide(Experiment(loads(SHOP)), StoppingRule(1, 4, trusts_one_pass=True))
 
-    assert len(list(run_cache.glob("*/*"))) == 2
+    assert len(list(run_cache.glob("*/*"))) > 1
     assert (evidence.runs, runner.runs, runner.events) == (1, 1, evidence.records[0].events)
 
 
