@@ -59,7 +59,7 @@ def test_smallest_node_is_named_and_limits_the_load(tmp_path: Path) -> None:
 
 @pytest.mark.full
 def test_interval_of_a_saturating_cpu_is_within_15_percent(tmp_path: Path) -> None:
-    """Eight CPUs are 98% busy at 0.98 x 8 / 4 ms."""
+    """Eight CPUs are 98% busy at 0.98 x 8 / 4 ms. The conntrack table is full only at 2,184."""
     document = {
         "netsim": 1,
         "nodes": {"node": {"role": "manager", "cores": 8, "profile": "zero.yaml"}},
@@ -69,7 +69,9 @@ def test_interval_of_a_saturating_cpu_is_within_15_percent(tmp_path: Path) -> No
         },
     }
 
-    rps = search(document, tmp_path).rps
+    capacity = search(document, tmp_path)
 
+    rps = capacity.rps
+    assert capacity.cause.code == "cpu"
     assert rps.value == pytest.approx(1960, rel=0.05)
     assert 0.85 * rps.value <= rps.low < rps.high <= 1.15 * rps.value

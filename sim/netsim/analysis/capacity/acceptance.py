@@ -76,10 +76,10 @@ def _test_plainly(
 
 def _lower_below_collapse(found: MaxLoad) -> MaxLoad:
     """A verdict at a limit takes too long, and a collapse does not say where in a gap it starts."""
-    failure = found.lowest_failure
-    is_gradual = not failure or all(
-        each.kind == "latency" or (each.margin or 0) > -CLEAR_MARGIN for each in failure.missed
-    )
+    # The runs that name the bottleneck are further up, where even a gradual limit ends in errors.
+    failure = found.evidence.get(found.bracket.failing_bound or 0)
+    missed = failure.missed if failure and failure.runs else ()
+    is_gradual = all(x.kind == "latency" or (x.margin or 0) > -CLEAR_MARGIN for x in missed)
     value = found.sustained
     value = value if is_gradual else min(value, found.bracket.passing_bound or value)
     return replace(found, factor=replace(found.factor, value=value))

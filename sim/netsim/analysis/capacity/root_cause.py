@@ -6,6 +6,7 @@ full core.
 
 from __future__ import annotations
 
+import math
 from itertools import takewhile
 from typing import NamedTuple
 
@@ -166,7 +167,21 @@ def _choose_overload(search: MaxLoad, capacity: float, *, has_tie: bool) -> floa
     for load in search.list_failing_loads():
         if least <= load / capacity <= MAX_BOTTLENECK_TEST_OVERLOAD_FACTOR:
             return load
-    return capacity * BOTTLENECK_TEST_OVERLOAD_FACTOR
+    return min(capacity * BOTTLENECK_TEST_OVERLOAD_FACTOR, _find_load_below_next_table(search))
+
+
+def _find_load_below_next_table(search: MaxLoad) -> float:
+    """Return the load at which ports or conntrack entries nearly run out, if they are not to blame.
+
+    They are calculated, so beyond it every run would fail for them, whatever is relieved.
+    """
+    passed, failed = search.bracket.passing_bound, search.bracket.failing_bound
+    trial = get_trial(search.highest_pass)
+    if not (trial and passed and failed):
+        return math.inf
+    tables = (x for x in trial.bottleneck_candidates if x.is_utilization_analytical_estimate)
+    loads = (passed * SATURATED_UTILIZATION / x.utilization for x in tables if x.utilization)
+    return min((load for load in loads if load > failed), default=math.inf)
 
 
 def list_watched_candidates(evidence: Evidence) -> list[BottleneckCandidate]:
