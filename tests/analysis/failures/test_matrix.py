@@ -130,6 +130,17 @@ def test_matrix_is_not_simulated_if_the_swarm_already_fails() -> None:
 
 
 @pytest.mark.full
+def test_no_row_recovers_in_a_swarm_that_collapses_if_its_load_lasts() -> None:
+    """Runs of a minute pass. Within 15 minutes, Swarm kills busy tasks even with no event."""
+    result = netsim.run(REPO_ROOT / "tests/data/late-collapse.yaml", failure_matrix=True)
+
+    assert result.workload_metrics["users"].failed == 0
+    assert result.status == "fail"
+    assert result.summary.failure_matrix == ()
+    assert result.summary.failure_matrix_note.code == "matrix.already_failing"
+
+
+@pytest.mark.full
 def test_single_replica_recovers_later_if_its_node_is_the_leader() -> None:
     """Swarm needs 15 to 21 s to replace a task, and 10 s or more to elect a leader first."""
     anywhere = {f"services.{name}.placement.constraints": "[]" for name in ("web", "db")}

@@ -8,7 +8,7 @@ from functools import cached_property
 
 from netsim.analysis.answer.advice import Advice, add_advice, explain_first_row
 from netsim.analysis.answer.defaults.table import DefaultUse, describe_uses, find_in_matrix
-from netsim.analysis.experiment.evidence import Evidence
+from netsim.analysis.experiment.evidence import Evidence, select_peaks
 from netsim.analysis.experiment.experiment import Experiment
 from netsim.analysis.experiment.runner import Runner
 from netsim.analysis.experiment.stopping import PROBE, StoppingRule
@@ -119,6 +119,7 @@ class Answer:
                 self.original,
                 only_updates=not self.simulates_nodes,
                 events=self.events,
+                held=select_peaks(self.verdict),
             )
             self.matrix.on_row = self.on_row or self.matrix.on_row
         return self.matrix

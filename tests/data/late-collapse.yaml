@@ -1,13 +1,6 @@
-# check: screening
-# seed: 165639429
-# why:
-#   a row is within a factor of 1.5, or 150 requests, of a full run: 'drain all: simulated not_recovered 4540, in full not_recovered 9246'
-#   a case that does not recover is not said to: 'update api: simulated recovered 274, in full not_recovered 6402'
-# size:
-#   a row is within a factor of 1.5, or 150 requests, of a full run: 25.44
-#   a case that does not recover is not said to: 1.0
+# web is 90% busy, and its health check waits behind the requests.
 netsim: 1
-name: generated-165639429
+name: late-collapse
 duration: 60s
 services:
   web:
@@ -65,9 +58,4 @@ queues:
   jobs: {at: broker}
 load:
   users: {from: outside, to: 'web:80', rate: 10/s, timeout: 5s}
-faults:
-- {at: 13s, kill_task: consumer.1}
-- {at: 12s, switch_down: true, for: 5s}
-- {at: 14s, crash: manager-1, for: 15s}
-thresholds: [users.latency.p99 < 500ms]
 seed: 165639429
