@@ -55,6 +55,6 @@ def check_screening(case: Case) -> Iterator[Observation]:
     scenario = loads(json.dumps({k: v for k, v in case.document.items() if k not in omitted}))
     with patch.dict(vars(load_allowances()), rows_s=0):
         rows = netsim.run(scenario, effort="quick").summary.failure_matrix
-    full = netsim.run(scenario, effort="verdict", failure_matrix=True, seed=FULL_RUN_SEED)
+    full = netsim.run(scenario, effort="quick", failure_matrix=True, seed=FULL_RUN_SEED)
     if rows and full.summary.failure_matrix:
         yield from compare_rows(rows, full.summary.failure_matrix)

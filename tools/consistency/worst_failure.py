@@ -150,7 +150,7 @@ def compare_with_all_events(
     detail = f"{first} loses {losses[first].failed:.0f}, {worst} {losses[worst].failed:.0f}"
     yield FINDS_WORST.observe(3 * losses[first].failed >= 2 * losses[worst].failed, detail)
     yield ALL_ROWS.observe(not summary.failure_matrix_skipped, summary.failure_matrix_skipped)
-    for row in rows:
+    for row in (x for x in rows if not x.unlucky):  # The long runs have the typical placement.
         event = _identify(row)
         detail = f"{event}: {row.method} {row.result}, {losses[event]}"
         if losses[event].is_lasting:

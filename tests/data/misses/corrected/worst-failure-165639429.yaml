@@ -2,8 +2,6 @@
 # seed: 165639429
 # why:
 #   a lasting outage does not read as recovering: After the loss of a zone, the long run still fails at its first look, and recovers only later.
-# size:
-#   a lasting outage does not read as recovering: 1.0
 netsim: 1
 seed: 165639429
 nodes:

@@ -2,8 +2,6 @@
 # seed: 165639431
 # why:
 #   a row is within a factor of 1.5, or 150 requests, of a full run: The crash of the leader gives 10,004 failed requests, and the full run 19,562.
-# size:
-#   a row is within a factor of 1.5, or 150 requests, of a full run: 1.96
 netsim: 1
 name: generated-165639431
 duration: 40s
