@@ -20,10 +20,6 @@ CRASH = {
 }
 #: The wrong settings, and a part of each key that the recommendation must set.
 CASES = {
-    "pinned": (
-        {"services.web.placement.constraints": "[node.labels.disk == ssd]"},
-        ["constraints"],
-    ),
     "scheduler": ({"services.api.ipvs": "{scheduler: dh}"}, ["ipvs.scheduler"]),
     "handshakes": ({f"{PAY}.connection": "{requests: 1, tls: true}"}, ["connection.pool"]),
     "connect-timeout": ({f"{PAY}.connect_timeout": "20ms"}, ["connect_timeout"]),
@@ -75,21 +71,35 @@ def test_first_recommendation_corrects_the_setting(name: str) -> None:
 
 
 @pytest.mark.full
-@pytest.mark.parametrize(
-    ("name", "key", "value"),
-    [
-        ("idle-pool", "services.db.sysctls.tcp_keepalive_time", 0),
-        ("remote-database", "services.blog.placement.constraints", 0.212),
-    ],
-    ids=["idle-pool", "remote-database"],
-)
-def test_reported_incident_gets_its_known_change(name: str, key: str, value: float) -> None:
-    file = FILE.parents[2] / "data" / "advice" / f"{name}.yaml"
+def test_constraint_that_crowds_a_service_stays() -> None:
+    """It may isolate the service, so the node that it allows has to grow."""
+    pinned = {"services.web.placement.constraints": "[node.labels.disk == ssd]"}
+
+    result = netsim.run(netsim.load(FILE, pinned), effort="quick", failure_matrix=False)
+
+    assert list(result.summary.recommendations[0].set) == ["nodes.worker.cores"]
+
+
+@pytest.mark.full
+def test_reported_idle_pool_gets_its_known_change() -> None:
+    file = FILE.parents[2] / "data" / "advice" / "idle-pool.yaml"
 
     fix = netsim.run(file, effort="quick", failure_matrix=False).summary.recommendations[0]
 
-    assert list(fix.set) == [key]
-    assert fix.after.thresholds[0].value == pytest.approx(value, rel=0.1)
+    assert list(fix.set) == ["services.db.sysctls.tcp_keepalive_time"]
+    assert fix.after.thresholds[0].value == 0
+
+
+@pytest.mark.full
+def test_move_to_a_remote_database_is_named_but_left_to_the_user() -> None:
+    """The report ended with that move, but a constraint keeps the service at its own site."""
+    file = FILE.parents[2] / "data" / "advice" / "remote-database.yaml"
+
+    summary = netsim.run(file, effort="quick", failure_matrix=False).summary
+
+    (untried,) = summary.problems[0].untried_changes
+    assert (untried.title.code, untried.reason.code) == ("change.same_site", "veto.constraints")
+    assert list(summary.recommendations[0].set) == ["services.blog.calls[0].parallel"]
 
 
 @pytest.mark.full
