@@ -1,6 +1,6 @@
 """The checks that a large swarm with many features gets its whole answer, at a bounded cost.
 
-Times are CPU times of this process, so they are compared with one another or with the work.
+The budget limits counted work. CPU times depend on the machine, and are compared only in pairs.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ ONE_JOB = netsim.Execution(jobs=1, cache=False)
 IS_COMPLETE = Figure(
     "a large swarm gets a max load, every row, and a recommendation or a reason", 0.9
 )
-IS_BOUNDED = Figure("its work and its CPU time are within the budget", 0.9)
+IS_BOUNDED = Figure("its work is within the budget")
 LARGE_PASS_HOLDS = Figure("its PASS does not clearly fail in a plain run of 60 s")
 SCALES = Figure("four times the size costs at most six times the CPU time")
 
@@ -53,13 +53,11 @@ def list_gaps(result: ResultData) -> list[str]:
 def check_large_budget(case: Case) -> Iterator[Observation]:
     """Check the default answer for a generated swarm of 1,000 to 2,000 tasks."""
     case.draw_scenario(generate_swarm)
-    started_s = time.process_time()
     result = netsim.run(case.file, execution=ONE_JOB)
-    cpu_s = time.process_time() - started_s
     gaps = list_gaps(result)
     yield IS_COMPLETE.observe(not gaps, gaps)
-    detail = f"{cpu_s:.0f} s for {result.manifest.work_s:.0f} s of work"
-    yield IS_BOUNDED.observe(max(cpu_s, result.manifest.work_s) <= result.manifest.budget_s, detail)
+    work_s, budget_s = result.manifest.work_s, result.manifest.budget_s
+    yield IS_BOUNDED.observe(work_s <= budget_s, f"{work_s:.0f} s of {budget_s:.0f} s")
     if result.status == "pass":
         checks = run_plain(case.scenario, runs=1).thresholds
         holds = not any(map(is_clear_failure, checks))
