@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 import netsim
-from netsim.analysis.answer import max_load
+from netsim.analysis.answer import plan
 from netsim.analysis.capacity.trial import get_trial
 from netsim.analysis.experiment import run_length
 from netsim.analysis.inputs.loading import loads
@@ -65,7 +65,7 @@ def summarize_at(rps: int, text: str = SMALL) -> Summary:
 @pytest.fixture
 def crash_in_shop(monkeypatch: pytest.MonkeyPatch):
     """Return a function that summarizes a node crash in the shop, without the capacity search."""
-    monkeypatch.setattr(max_load, "_search", lambda *_: None)
+    monkeypatch.setattr(plan, "STEPS", [x for x in plan.STEPS if x is not plan.MAX_LOAD])
     return lambda node, shop=SHOP: run(shop, {"runs": 1, "faults": f"[{{at: 5s, crash: {node}}}]"})
 
 
