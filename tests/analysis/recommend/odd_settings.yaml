@@ -25,6 +25,7 @@ services:
         active_check: {interval: 1m, timeout: 10ms}
         passive_check: {fail_timeout: 5m}
         limit: {concurrency: 2, hold: connection}
+      - {to: tasks.web, discovery: 5s, retries: {max: 1, same_backend: true}}
   web:
     replicas: 3
     ipvs: {scheduler: sh, flags: [port]}

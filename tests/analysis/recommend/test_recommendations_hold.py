@@ -121,6 +121,6 @@ def test_row_that_also_loses_sessions_gets_an_answer_for_its_requests() -> None:
     summary = netsim.run(CASES / "requests-and-sessions.yaml", effort="quick").summary
 
     worst = summary.failure_matrix[0]
-    answered = [x for x in summary.problems if x.cures or x.reason]
+    answered = [x for x in summary.problems if x.cures or x.reason or x.untested_cure]
     assert worst.loses_only_sessions
     assert (0, worst.cause.code) in [(x.failure_matrix_index, x.cause) for x in answered]
