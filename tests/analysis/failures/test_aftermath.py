@@ -236,4 +236,4 @@ def test_cheapest_machine_has_the_cpus_of_the_limit() -> None:
     """Docker rejects a task whose limit exceeds the CPUs of its node (moby#40303)."""
     plan = netsim.plan(EXAMPLES / "cpu-limit.yaml", cheapest="worker")
 
-    assert (plan.count, plan.machine) == (1, "hetzner/cx33")
+    assert (plan.count, plan.machine) == (1, "hetzner/cpx32")

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import get_args
 
 from netsim.analysis.experiment.case import WHOLE
 from netsim.analysis.failures.matrix import FailureMatrix
 from netsim.analysis.failures.series import CaseSeries
-from netsim.analysis.failures.thresholds import count_needed_runs
+from netsim.analysis.failures.thresholds import count_needed_runs, count_runs_for_hangs
 from netsim.results.schema.failure_matrix import CaseKind
 
 #: The most runs that are chosen at once. No result may depend on the number of cores.
@@ -24,11 +24,22 @@ def simulate_in_full(matrix: FailureMatrix, cases: Sequence[CaseSeries], runs: i
 
 def decide_thresholds(matrix: FailureMatrix) -> None:
     """Add plain runs, to the cases with the fewest first, until the thresholds are decided."""
+    _add_runs(matrix, count_needed_runs)
+
+
+def rule_out_hangs(matrix: FailureMatrix) -> None:
+    """Repeat each crash that has recovered, if it may only have missed a kept connection."""
+    _add_runs(matrix, count_runs_for_hangs)
+
+
+def _add_runs(
+    matrix: FailureMatrix, count_runs: Callable[[FailureMatrix], dict[CaseSeries, int]]
+) -> None:
     tried = set[tuple[CaseSeries, int]]()  # A run that ends in an internal error adds nothing.
     while True:
         lacking = [
             series
-            for series, total in count_needed_runs(matrix).items()
+            for series, total in count_runs(matrix).items()
             if len(series.runs) < total and (series, len(series.runs)) not in tried
         ]
         batch = sorted(lacking, key=lambda series: len(series.runs))[:BATCH_SIZE]

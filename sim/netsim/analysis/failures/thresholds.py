@@ -44,6 +44,14 @@ def count_needed_runs(matrix: FailureMatrix) -> dict[CaseSeries, int]:
     return needed
 
 
+def count_runs_for_hangs(matrix: FailureMatrix) -> dict[CaseSeries, int]:
+    """Return the plain runs of each crash that show a hang, unless one has already lasted."""
+    crashes = (x for x in matrix.series if x.runs and x.case.nodes)
+    return {
+        x: _count_rare_harm_runs(matrix, x) for x in crashes if x.row.outcome != "not_recovered"
+    }
+
+
 def count_wanted_runs(
     matrix: FailureMatrix, cases: Sequence[CaseSeries], *, at_any_cost: bool = False
 ) -> dict[CaseSeries, int]:
