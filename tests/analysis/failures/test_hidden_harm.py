@@ -65,7 +65,7 @@ def unchecked_stack(tmp_path: Path) -> Path:
 
 
 @pytest.mark.full
-def test_gate_names_the_guessed_start_that_it_passes_with(unchecked_stack: Path) -> None:
+def test_gate_names_the_guessed_start_that_decides_it(unchecked_stack: Path) -> None:
     thresholds = Goals(zero_downtime=True, accept=["proxy"]).list_thresholds()
     values = netsim.Overrides({"thresholds": thresholds}, load_rps=10)
 
@@ -74,7 +74,7 @@ def test_gate_names_the_guessed_start_that_it_passes_with(unchecked_stack: Path)
     defaults = (each.default for each in result.summary.assumptions if each.default)
     (start,) = (each for each in defaults if each.name == "start")
     slower = values.with_values({start.paths[0]: start.alternatives[0]})
-    assert result.status == "pass"
+    assert result.status == "inconclusive"
     assert netsim.run(netsim.load(unchecked_stack, slower)).status == "fail"
 
 
