@@ -32,9 +32,12 @@ def interrupt(folder: Path, stage: str, command: str, *options: str) -> int:
     decide = Runner.decide
 
     def decide_and_signal(runner: Runner, experiment: Experiment, *rule: StoppingRule) -> Evidence:
-        if STAGES[stage](experiment) and not runner.stop():
+        is_due = STAGES[stage](experiment)
+        # A row asks for its run long before its turn, so it is interrupted only afterward.
+        evidence = decide(runner, experiment, *rule) if is_due and stage == "update" else None
+        if is_due and not runner.stop():
             signal.raise_signal(signal.SIGINT)
-        return decide(runner, experiment, *rule)
+        return evidence or decide(runner, experiment, *rule)
 
     with mock.patch.object(Runner, "decide", decide_and_signal):
         return main([command, str(file), "--set", "services.web.work.cpu=200ms", *options])
@@ -52,7 +55,7 @@ def test_run_keeps_its_finished_sections(
     assert ("RECOMMENDATIONS" in capsys.readouterr().out) == bool(result.summary.recommendations)
     assert bool(result.summary.capacity) == (stage == "update")
     methods = {row.method for row in result.summary.failure_matrix}
-    assert methods == ({"simulated", "screened"} if stage == "update" else set())
+    assert methods == ({"simulated", "screened"} if stage == "update" else {"screened"})
 
 
 @pytest.mark.full
