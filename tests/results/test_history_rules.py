@@ -202,6 +202,23 @@ def test_usual_errors_are_subtracted_by_cause() -> None:
     assert losses[0].by_bucket[799:801].tolist() == near([0, 4])
 
 
+def test_rise_of_usual_errors_that_chance_explains_is_no_loss() -> None:
+    """Errors double after 2 s. Twenty earlier ones show that, and five do not."""
+    users = make_requests(
+        Sent(0, 2, 190), Sent(0, 2, 10, "dns"), Sent(2, 100, 180), Sent(2, 100, 20, "dns")
+    )
+    failures = [make_failure("cpu", 0, 2, (1, 0, 0, 0)), make_failure("cpu", 2, 100, (2, 0, 0, 0))]
+    few = [make_failure("cpu", 0, 0.5, (1, 0, 0, 0)), failures[1]]
+
+    def total(recorded: list[FailedRequests], usual_s: float) -> float:
+        usual_ps = round(usual_s * S)
+        losses = list_losses(make_run(users, failures=recorded), "users", 2 * S, None, usual_ps)
+        return get_totals(losses).get("cpu", 0)
+
+    assert total(failures, usual_s=2) == pytest.approx(980, rel=0.01)
+    assert total(few, usual_s=0.5) == 0
+
+
 def test_hung_requests_and_blocked_users_count_toward_their_cause() -> None:
     users = make_requests(Sent(0, 50), Sent(50, 50.1, 20, "hung"), Sent(50, 100, 160), users=10)
     failures = [make_failure(code, 50, 50.1, (0, 1, 0, 0)) for code in ("cpu", "dns")]

@@ -205,3 +205,33 @@ def test_bursts_of_usual_errors_do_not_read_as_a_lasting_outage() -> None:
 
     assert series.no_fault.workloads["users"].failed > 0
     assert (series.row.outcome, series.row.is_ongoing) == ("recovered", False)
+
+
+RATE_LIMITED = """
+netsim: 1
+duration: 20s
+nodes: {manager: {role: manager}, app: {count: 2}}
+networks: {shop: {}}
+services:
+  edge:
+    networks: [shop]
+    software: traefik
+    ports: ["80:80"]
+    calls: [{to: api, rate_limit: {rate: 8000/s}}]
+  api: {networks: [shop], replicas: 2}
+load:
+  users: {from: outside, to: "edge:80", rate: 150/s, timeout: 1s}
+"""
+
+
+@pytest.mark.sample("1")
+@pytest.mark.parametrize("seed", range(1, 9))
+def test_few_usual_errors_are_not_blamed_on_an_event(seed: int) -> None:
+    """A limit without a burst refuses 2% of the requests, which one second may not show."""
+    matrix = screen(RATE_LIMITED, seed=seed)
+
+    row = simulate(matrix, "update api").row
+
+    assert 0.01 < matrix.series[0].no_fault.workloads["users"].error_rate.value < 0.05
+    assert (row.outcome, row.is_ongoing) == ("recovered", False)
+    assert "rate_limit" not in [cause.code for cause in row.causes]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import chain
@@ -11,6 +12,7 @@ import numpy as np
 
 from netsim.core.arrays import Float64Array
 from netsim.core.cause import Cause, CauseCode, has_trait
+from netsim.core.criteria import MIN_SIGNIFICANT_Z_SCORE
 from netsim.core.grouping import group_by_key, sum_by_key
 from netsim.core.messages import Message, message
 from netsim.results.impact.history import History
@@ -90,9 +92,18 @@ def list_losses(
             by_bucket[period] = lost[period].round(6)
             losses.append(Loss(failure, total, by_bucket, bucket_ps))
     totals = sum_by_key((each.failure.cause.code, each.total) for each in losses)
-    kept = {code: 1 - usual[code] / total for code, total in totals.items()}
+    kept = {code: _find_excess_share(x, usual[code], demand_ratio) for code, x in totals.items()}
     weighed = (each.weigh(kept[each.failure.cause.code]) for each in losses)
     return [each for each in weighed if each.total > 0]
+
+
+def _find_excess_share(total: float, usual: float, demand_ratio: float) -> float:
+    """Return the share of a count beyond the usual one, or 0 if chance explains the difference.
+
+    `usual` is a Poisson count that was multiplied by `demand_ratio`, and so is its deviation.
+    """
+    deviation = math.sqrt(max(0.0, usual) * (1 + demand_ratio))
+    return 1 - usual / total if total - usual > MIN_SIGNIFICANT_Z_SCORE * deviation else 0.0
 
 
 def list_warmup_losses(record: RunRecord, workload: str) -> list[Loss]:
