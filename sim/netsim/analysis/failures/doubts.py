@@ -49,7 +49,7 @@ class DoubtLedger:
         """Record whether a run at the full rate has agreed with the light run of an event."""
         doubts = self._raised.get(series, [])
         self._raised[series] = [each for each in doubts if each.needs_all_steps]
-        for doubt in (x for x in doubts if not (x.needs_all_steps or x.is_joint)):
+        for doubt in filter(_can_be_cleared, doubts):
             if is_confirmed and doubt.subject not in self._refuted:
                 known = self._cleared.get(doubt.subject, doubt.level)
                 self._cleared[doubt.subject] = max(doubt.level, known)
@@ -63,4 +63,9 @@ class DoubtLedger:
             series.set_doubts([each for each in self._raised[series] if self._is_open(each)])
 
     def _is_open(self, doubt: Doubt) -> bool:
-        return doubt.is_joint or doubt.level > self._cleared.get(doubt.subject, -math.inf)
+        is_cleared = doubt.level <= self._cleared.get(doubt.subject, -math.inf)
+        return not (is_cleared and _can_be_cleared(doubt))
+
+
+def _can_be_cleared(doubt: Doubt) -> bool:
+    return not (doubt.needs_all_steps or doubt.is_joint)
