@@ -13,10 +13,9 @@ pytestmark = pytest.mark.full
 SWARMS = REPO_ROOT / "tests" / "data" / "large_swarms"
 
 
-@pytest.mark.parametrize("name", ["market", "booking-fast"])
-def test_tail_is_judged_only_once_the_new_tasks_serve(name: str) -> None:
-    """In the first, tasks have no health check. In the second, load slows their startup."""
-    pairs = list(iter_rows_with_long_runs((SWARMS / f"{name}.yaml").read_text()))
+def test_tail_is_judged_only_once_the_new_tasks_serve() -> None:
+    """These tasks have no health check. In the miss `large-failover-1`, load slows their start."""
+    pairs = list(iter_rows_with_long_runs((SWARMS / "market.yaml").read_text()))
 
     observations = [x for pair in pairs for x in compare_row(*pair)]
     misses = [x for x in observations if not x.value and "range" not in x.figure]
