@@ -54,7 +54,7 @@ class ProgressTracker:
     Args:
         callbacks: Receive the fraction, the step and the forecast.
         scheduler: Counts the work, and has the budget.
-        verdict_s: The expected work of the verdict, which is all of it if there is no budget.
+        verdict_s: The expected work of the verdict, which is all that is left without a budget.
     """
 
     def __init__(
@@ -62,7 +62,7 @@ class ProgressTracker:
     ) -> None:
         self._callbacks = callbacks
         self._scheduler = scheduler
-        self._verdict_s = verdict_s
+        self._verdict_end_s = scheduler.work_s + verdict_s
         self._step: StepName | None = None
         self._reported = 0.0
         self._counted_s = scheduler.work_s
@@ -100,7 +100,7 @@ class ProgressTracker:
 
     @property
     def _total_s(self) -> float:
-        return max(self._scheduler.expected_s, self._verdict_s)
+        return max(self._scheduler.expected_s, self._verdict_end_s)
 
     def _report(self, fraction: float) -> None:
         self._reported = max(self._reported, fraction)
