@@ -127,7 +127,7 @@ def test_several_recordings_are_imported_in_any_order(tmp_path: Path) -> None:
     assert text == import_swarm(recordings[::-1]).to_yaml()[0]
     scenario = loads(text)
     assert scenario.load["users"].measured.rate == pytest.approx(60, rel=0.05)
-    (assumed,) = scenario.assumptions
+    (assumed,) = (each for each in scenario.assumptions if each.is_fitted)
     assert assumed.path[:4] == ("services", "app", "work", "cpu")
     for number, recording in enumerate(recordings):
         (tmp_path / str(number)).mkdir()

@@ -22,10 +22,12 @@ def write_limited_site(folder: Path, key: str, directive: str = "") -> str:
         f"limit_req_zone {key} zone=each:1m rate=10r/s; {directive}"
         "server { location / { limit_req zone=each; proxy_pass http://app; } }"
     )
-    router = "deploy: {labels: ['traefik.http.routers.a.rule=Host(`a`)']}"
+    port = "traefik.http.services.a.loadbalancer.server.port=80"
+    router = f"deploy: {{labels: ['traefik.http.routers.a.rule=Host(`a`)', {port}]}}"
+    swarm = "command: [--providers.swarm], volumes: ['/var/run/docker.sock:/var/run/docker.sock']"
     stack = write_services(
         folder,
-        "lb: {image: traefik, ports: [{target: 80, published: 80, mode: host}]}",
+        f"lb: {{image: traefik, ports: [{{target: 80, published: 80, mode: host}}], {swarm}}}",
         f"site: {{image: nginx, volumes: ['./site.conf:/etc/nginx/conf.d/a.conf'], {router}}}",
         "app: {image: a}",
     )

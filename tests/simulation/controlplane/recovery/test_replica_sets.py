@@ -280,7 +280,8 @@ def test_failure_matrix_of_an_imported_mongodb_set_survives_every_member() -> No
 
     rows = {(row.kind, row.target): row for row in result.summary.failure_matrix}
     assert not any(row.is_ongoing or row.outcome == "not_recovered" for row in rows.values())
-    assert rows["update", "mongo3"].outcome == "unaffected"
+    update = rows["update", "mongo3"]
+    assert (update.has_recovered, update.failed_requests.value) == (True, 0)
     crashes = [row for row in rows.values() if row.kind == "node"]
     assert {row.outcome for row in crashes if "mongo3" in row.services} == {"degraded"}
     for row in crashes:
