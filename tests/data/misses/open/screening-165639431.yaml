@@ -1,7 +1,9 @@
 # check: screening
 # seed: 165639431
 # why:
-#   a row is within a factor of 1.5, or 150 requests, of a full run: The crash of the leader gives 10,004 failed requests, and the full run 19,562.
+#   a row is within a factor of 1.5, or 150 requests, of a full run: After the crash of the only manager, a health check kills web for good in one of three runs. The mean of so few runs is 9,944 failed requests with one seed, and 17,495 with another. Both say that it does not recover.
+# size:
+#   a row is within a factor of 1.5, or 150 requests, of a full run: 1.76
 netsim: 1
 name: generated-165639431
 duration: 40s
