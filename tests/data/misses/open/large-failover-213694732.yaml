@@ -1,11 +1,9 @@
 # check: large-failover
 # seed: 213694732
 # why:
-#   a first row of a large swarm ends as a long run does: After a lost zone, errors stay close to their limit of 0.5%. The row ends with 0.43%, and a longer run above it.
-#   a count over 500 is within a factor of 1.5 of a long run's: The light run of the update of api gives 99,700 failed requests, and a long run 39,700.
+#   a first row of a large swarm ends as a long run does: The runs of the lost zone and of the update of search reach their bound, and read as unfinished. After both, errors stay close to their limit of 0.5%.
 # size:
-#   a first row of a large swarm ends as a long run does: 1.0
-#   a count over 500 is within a factor of 1.5 of a long run's: 2.52
+#   a first row of a large swarm ends as a long run does: 2.0
 netsim: 1
 name: swarm-213694732
 duration: 10s
