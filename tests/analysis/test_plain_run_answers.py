@@ -64,8 +64,9 @@ def test_full_tasks_without_a_backlog_pass() -> None:
     assert netsim.run(scenario, effort="verdict").status == "pass"
 
 
+@pytest.mark.usefixtures("only_max_load")
 def test_range_names_the_caller_that_may_run_out_of_ports() -> None:
-    result = netsim.run(FILES / "unnamed-range.yaml", effort="quick", failure_matrix=False)
+    result = netsim.run(FILES / "unnamed-range.yaml", effort="full", failure_matrix=False)
 
     assert len(result.summary.range_per_s.closing_callers) == 1
 
