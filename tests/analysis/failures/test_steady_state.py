@@ -98,7 +98,8 @@ def test_stack_lists_its_assumed_client(tmp_path: Path) -> None:
     result = netsim.run(scenario, runs=1, effort="verdict", failure_matrix=True)
 
     (client,) = (each for each in result.setup.assumptions if each.code == "modeling.client")
-    assert client.params["pool"] == scenario.load["users"].connection.max_kept_connections == 40
+    assert (client.params["pool"], client.params["new_share"]) == (80, 0.5)
+    assert scenario.load["users"].connection.max_kept_connections == 40
     guesses = [each for each in result.summary.guesses if each.kind != "stop"]
     path_note, *guess_notes, client_note = build_run_view(result).assumption_notes
     assert "users -> web" in path_note
