@@ -177,3 +177,13 @@ def test_saving_is_proposed_only_if_the_worst_failure_gets_no_worse(interval, co
     assert result.summary.spare_nodes["worker"] == 4
     assert result.summary.sizing.confirmed == confirmed
     assert bool(describe_sizing(result).saving) == bool(confirmed)
+
+
+@pytest.mark.slow
+def test_swarm_that_starts_without_any_task_gets_an_answer() -> None:
+    values = {"services.web.replicas": "0", "operations": "[{at: 1s, scale: {web: 1}}]"}
+
+    result = netsim.run(loads(SCENARIO % DEFAULTS, overrides=values), runs=1, effort="verdict")
+
+    assert result.workload_metrics["users"].failed > 0
+    assert result.status == "fail"

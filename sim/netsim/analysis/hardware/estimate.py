@@ -17,7 +17,7 @@ import numpy as np
 from netsim.analysis.goals.spares import NPlus
 from netsim.analysis.hardware.size import Equipment
 from netsim.analysis.hardware.work import Part, list_parts
-from netsim.core.arrays import Float64Array
+from netsim.core.arrays import BoolArray, Float64Array
 from netsim.core.data_files import load_data_table
 from netsim.core.messages import Message, message
 from netsim.network.demand import compute_demand
@@ -206,10 +206,11 @@ class Estimate:
     def _get(self, field: str) -> Float64Array:
         return np.array([getattr(part, field) for part in self.parts], float)
 
-    def _list_required(self) -> list[bool]:
+    def _list_required(self) -> BoolArray:
         """Return for each part whether more nodes could keep it running, and should."""
         accepted = self._spares.accepted
-        return [x.max_nodes == math.inf and x.name not in accepted for x in self.parts]
+        required = [x.max_nodes == math.inf and x.name not in accepted for x in self.parts]
+        return np.array(required, bool)
 
     def _count_lost_nodes(self, counts: Float64Array) -> Float64Array:
         lost = np.full((len(counts), len(self.parts)), float(self._spares.size))
