@@ -207,3 +207,18 @@ def test_worst_failure_can_be_that_of_a_node_in_no_zone(tmp_path: Path) -> None:
     worst = found.purchase.worst_before
 
     assert (worst.target, worst.is_ongoing) == ("data-1", True)
+
+
+@pytest.mark.full
+def test_called_service_without_replicas_gets_one(tmp_path: Path) -> None:
+    (file := tmp_path / "idle.yaml").write_text("""netsim: 1
+duration: 5s
+nodes: {host: {role: manager}}
+services: {web: {ports: ["8080:80"], replicas: 0, work: {cpu: 50ms}}}
+load: {users: {from: outside, to: "web:8080", rate: 5/s}}
+""")
+
+    found = netsim.plan(file, overrides=netsim.Overrides(load=2))
+
+    assert found.status == "pass"
+    assert [step.set for step in found.purchase.steps] == [{"services.web.replicas": "1"}]

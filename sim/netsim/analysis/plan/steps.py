@@ -66,10 +66,10 @@ def divide_into_steps(search: HardwareSearch, candidate: Candidate) -> list[Step
     replicas: dict[str | None, Changes] = {}
     for change in candidate.replicas:
         params = change.instructions[0].params
-        part = parts[str(params["service"])]
-        group = next((name for name in reversed(groups) if name in part.shares), None)
-        if part.tasks >= int(str(params["new"])):
-            group = None
+        part = parts.get(str(params["service"]))  # A service without tasks has none.
+        group = None
+        if part and part.tasks < int(str(params["new"])):
+            group = next((name for name in reversed(groups) if name in part.shares), None)
         replicas[group] = (*replicas.get(group, ()), change)
     free = filter(None, (*group_alike(candidate.settings), replicas.get(None, ())))
     steps = [_explain_settings(search, changes) for changes in free]
