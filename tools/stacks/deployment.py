@@ -60,6 +60,8 @@ def deploy(rng: random.Random, service: Service, replicas: int | None) -> None:
     if rng.random() < 0.4:
         port = load_catalog()[service.preset]["port"]
         test = rng.choice([f"curl -f http://localhost:{port}/health", f"nc -z localhost {port}"])
+        if service.preset == "etcd":  # Its /health needs a quorum, so no member would ever start.
+            test = f"nc -z localhost {port}"
         keys["healthcheck"] = {"test": test, **rng.choice(_HEALTH_CHECK_TIMES)}
     if rng.random() < 0.15:
         keys["stop_grace_period"] = rng.choice(["2s", "30s", "2m"])
