@@ -1118,17 +1118,15 @@ scores:
 # `python -m tools.consistency --write-docs` writes everything from here on.
 consistency:
   abandoned-calls:
-    seeds: 907
-    first_seed: 165639428
-    is_outdated: true
+    seeds: 251
+    first_seed: 333838265
     figures:
-    - {name: no worker or connection is leaked, result: 907 of 907, limit: always, is_met: true}
+    - {name: no worker or connection is leaked, result: 251 of 251, limit: always, is_met: true}
   added-threshold:
-    seeds: 35
-    first_seed: 165639428
-    is_outdated: true
+    seeds: 10
+    first_seed: 333838265
     figures:
-    - {name: a threshold on another metric does not turn FAIL into PASS, result: 22 of 22, limit: always, is_met: true}
+    - {name: a threshold on another metric does not turn FAIL into PASS, result: 2 of 2, limit: always, is_met: true}
   advice:
     seeds: 4
     first_seed: 165639428
@@ -1152,16 +1150,15 @@ consistency:
     - {name: plan or fix passes an answer, result: 100.0% (n = 18), limit: at least 50%, is_met: true}
     - {name: a passed answer of plan or fix does not clearly fail in run, result: 18 of 18, limit: always, is_met: true}
   causes:
-    seeds: 96
-    first_seed: 165639428
-    is_outdated: true
+    seeds: 25
+    first_seed: 333838265
     figures:
-    - {name: the planted defect fails requests, result: 96 of 96, limit: at least 95%, is_met: true}
-    - {name: no request fails without the defect, result: 96 of 96, limit: always, is_met: true}
-    - {name: the first cause names the defect's kind and place, result: 95 of 96, limit: at least 95%, is_met: true}
-    - {name: the shares of the causes add up to all failed requests, result: 189 of 189, limit: always, is_met: true}
-    - {name: share of the failed requests that is unexplained, result: 0.0% (n = 189), limit: at most 2%, is_met: true}
-    - {name: two planted defects are both listed, result: 92 of 93, limit: at least 95%, is_met: true}
+    - {name: the planted defect fails requests, result: 25 of 25, limit: at least 95%, is_met: true}
+    - {name: no request fails without the defect, result: 25 of 25, limit: always, is_met: true}
+    - {name: the first cause names the defect's kind and place, result: 25 of 25, limit: at least 95%, is_met: true}
+    - {name: the shares of the causes add up to all failed requests, result: 48 of 48, limit: always, is_met: true}
+    - {name: share of the failed requests that is unexplained, result: 0.0% (n = 48), limit: at most 2%, is_met: true}
+    - {name: two planted defects are both listed, result: 23 of 23, limit: at least 95%, is_met: true}
   cheapest:
     seeds: 3
     first_seed: 165639428
@@ -1198,33 +1195,29 @@ consistency:
     figures:
     - {name: the verdict is the same after the recommendations and the failure matrix, result: 5 of 5, limit: always, is_met: true}
   gate:
-    seeds: 29
-    first_seed: 165639428
-    is_outdated: true
+    seeds: 7
+    first_seed: 333838265
     figures:
-    - {name: the gate fails a change that does harm, result: 12 of 12, limit: always, is_met: true}
-    - {name: the gate passes a harmless change, result: 17 of 17, limit: always, is_met: true}
+    - {name: the gate fails a change that does harm, result: 5 of 5, limit: always, is_met: true}
+    - {name: the gate passes a harmless change, result: 2 of 2, limit: always, is_met: true}
   guesses:
-    seeds: 51
-    first_seed: 165639428
-    is_outdated: true
+    seeds: 14
+    first_seed: 333838265
     figures:
-    - {name: the risks do not depend on netsim's guesses, result: 42 of 43, limit: always, is_met: false}
-    - {name: the limit of a service with a given CPU time does not depend on them, result: 22 of 22, limit: always, is_met: true}
-    - {name: a FAIL does not depend on them, result: 43 of 43, limit: always, is_met: true}
-    - {name: a PASS that depends on them names a condition, result: 12 of 12, limit: always, is_met: true}
+    - {name: the risks do not depend on netsim's guesses, result: 12 of 13, limit: always, is_met: false}
+    - {name: a FAIL does not depend on them, result: 13 of 13, limit: always, is_met: true}
+    - {name: a PASS that depends on them names a condition, result: 5 of 5, limit: always, is_met: true}
+    - {name: the limit of a service with a given CPU time does not depend on them, result: 5 of 5, limit: always, is_met: true}
   interventions:
-    seeds: 117
-    first_seed: 165639428
-    is_outdated: true
+    seeds: 40
+    first_seed: 333838265
     figures:
-    - {name: 'without a cause, the failures fall by half of its share', result: 114 of 121, limit: at least 90%, is_met: true}
+    - {name: 'without a cause, the failures fall by half of its share', result: 39 of 44, limit: at least 90%, is_met: false}
   knobs:
-    seeds: 22
-    first_seed: 165639428
-    is_outdated: true
+    seeds: 6
+    first_seed: 333838265
     figures:
-    - {name: 'other values for the knobs do not turn FAIL into PASS, or back', result: 22 of 22, limit: always, is_met: true}
+    - {name: 'other values for the knobs do not turn FAIL into PASS, or back', result: 6 of 6, limit: always, is_met: true}
   large-answer:
     seeds: 1
     first_seed: 165639428
@@ -1255,14 +1248,13 @@ consistency:
     figures:
     - {name: four times the size costs at most six times the CPU time, result: 7 of 7, limit: always, is_met: true}
   limits:
-    seeds: 10
-    first_seed: 165639428
-    is_outdated: true
+    seeds: 2
+    first_seed: 333838265
     figures:
-    - {name: a failed verdict names a limit, result: 10 of 10, limit: at least 95%, is_met: true}
-    - {name: raising the named limit removes half of the miss, result: 10 of 10, limit: at least 90%, is_met: true}
-    - {name: a failed verdict gets a recommendation, result: 10 of 10, limit: at least 85%, is_met: true}
-    - {name: the recommendation is not worse with another seed, result: 10 of 10, limit: always, is_met: true}
+    - {name: a failed verdict names a limit, result: 2 of 2, limit: at least 95%, is_met: true}
+    - {name: raising the named limit removes half of the miss, result: 2 of 2, limit: at least 90%, is_met: true}
+    - {name: a failed verdict gets a recommendation, result: 2 of 2, limit: at least 85%, is_met: true}
+    - {name: the recommendation is not worse with another seed, result: 2 of 2, limit: always, is_met: true}
   load-interval:
     seeds: 21
     first_seed: 81000000
@@ -1270,19 +1262,17 @@ consistency:
     - {name: run --load passes at the low end of the max load, result: 20 of 21, limit: at least 95%, is_met: true}
     - {name: run --load does not pass 10% above its high end, result: 21 of 21, limit: at least 95%, is_met: true}
   log-round-trip:
-    seeds: 17
-    first_seed: 165639428
-    is_outdated: true
+    seeds: 6
+    first_seed: 333838265
     figures:
-    - {name: 'an import has the logged rates and medians, and passes', result: 14 of 17, limit: at least 90%, is_met: false}
-    - {name: an import does not pass at 1.5 times the original's max load, result: 17 of 17, limit: always, is_met: true}
+    - {name: 'an import has the logged rates and medians, and passes', result: 6 of 6, limit: at least 90%, is_met: true}
+    - {name: an import does not pass at 1.5 times the original's max load, result: 6 of 6, limit: always, is_met: true}
   max-load:
-    seeds: 37
-    first_seed: 165639428
-    is_outdated: true
+    seeds: 9
+    first_seed: 333838265
     figures:
-    - {name: a long run at the low end of the max load passes, result: 27 of 27, limit: at least 95%, is_met: true}
-    - {name: the max load is within the utilization bound, result: 23 of 23, limit: always, is_met: true}
+    - {name: the max load is within the utilization bound, result: 8 of 8, limit: always, is_met: true}
+    - {name: a long run at the low end of the max load passes, result: 9 of 9, limit: at least 95%, is_met: true}
   patch-harm:
     seeds: 3
     first_seed: 165639428
@@ -1290,11 +1280,10 @@ consistency:
     figures:
     - {name: no patch moves a row up in the order of harm, result: 2 of 2, limit: always, is_met: true}
   plan:
-    seeds: 21
-    first_seed: 165639428
-    is_outdated: true
+    seeds: 12
+    first_seed: 333838265
     figures:
-    - {name: plan does not contradict run, result: 21 of 21, limit: always, is_met: true}
+    - {name: plan does not contradict run, result: 12 of 12, limit: always, is_met: true}
   queues:
     seeds: 1
     first_seed: 16161812
@@ -1311,11 +1300,10 @@ consistency:
     - {name: a recommendation does not make its own figure worse, result: 5 of 5, limit: always, is_met: true}
     - {name: a recommendation improves its own figure, result: 100.0% (n = 5), limit: '', is_met: true}
   robustness:
-    seeds: 186
-    first_seed: 165639428
-    is_outdated: true
+    seeds: 50
+    first_seed: 333838265
     figures:
-    - {name: no worker or connection is leaked, result: 186 of 186, limit: always, is_met: true}
+    - {name: no worker or connection is leaked, result: 50 of 50, limit: always, is_met: true}
   screening:
     seeds: 1
     first_seed: 16161812
@@ -1324,42 +1312,35 @@ consistency:
     - {name: a row that is said not to recover does not, result: 0 of 2, limit: at least 95%, is_met: false}
     - {name: 'a row is within a factor of 1.5, or 150 requests, of a full run', result: 6 of 8, limit: at least 90%, is_met: false}
   service-order:
-    seeds: 9
-    first_seed: 165639428
-    is_outdated: true
+    seeds: 5
+    first_seed: 333838265
     figures:
-    - {name: reordering the services does not change the verdict, result: 9 of 9, limit: always, is_met: true}
-    - {name: reordering the services does not change the max load, result: 9 of 9, limit: always, is_met: true}
+    - {name: reordering the services does not change the verdict, result: 5 of 5, limit: always, is_met: true}
+    - {name: reordering the services does not change the max load, result: 5 of 5, limit: always, is_met: true}
   spare-nodes:
     seeds: 10
     first_seed: 0
     figures:
     - {name: the calculated spare nodes are within one or 10% of a plan's, result: 9 of 10, limit: at least 80%, is_met: true}
   stability:
-    seeds: 14
-    first_seed: 165639428
-    is_outdated: true
+    seeds: 2
+    first_seed: 333838265
     figures:
-    - {name: 'a transfer in place of a wait does not turn PASS into FAIL, or back', result: 3 of 3, limit: at least 97%, is_met: true}
-    - {name: 'another seed does not turn PASS into FAIL, or back', result: 14 of 14, limit: at least 95%, is_met: true}
-    - {name: 'renumbered nodes do not turn PASS into FAIL, or back', result: 14 of 14, limit: at least 97%, is_met: true}
-    - {name: a PASS does not fail after a warm-up of five minutes, result: 5 of 5, limit: at least 95%, is_met: true}
-    - {name: 'another fault that silences a zone does not turn PASS into FAIL, or back', result: 3 of 3, limit: at least 97%, is_met: true}
-    - {name: 'another order of lists and mappings does not turn PASS into FAIL, or back', result: 3 of 3, limit: at least 97%, is_met: true}
-    - {name: 'renaming everything does not turn PASS into FAIL, or back', result: 3 of 3, limit: at least 97%, is_met: true}
-    - {name: 'splitting a service into a group of two does not turn PASS into FAIL, or back', result: 1 of 1, limit: at least 97%, is_met: true}
+    - {name: 'another order of lists and mappings does not turn PASS into FAIL, or back', result: 1 of 1, limit: at least 97%, is_met: true}
+    - {name: 'another seed does not turn PASS into FAIL, or back', result: 2 of 2, limit: at least 95%, is_met: true}
+    - {name: 'renumbered nodes do not turn PASS into FAIL, or back', result: 1 of 2, limit: at least 97%, is_met: false}
+    - {name: a PASS does not fail after a warm-up of five minutes, result: 2 of 2, limit: at least 95%, is_met: true}
+    - {name: 'renaming everything does not turn PASS into FAIL, or back', result: 0 of 1, limit: at least 97%, is_met: false}
   stack-check:
-    seeds: 738
-    first_seed: 165639428
-    is_outdated: true
+    seeds: 169
+    first_seed: 333838265
     figures:
-    - {name: an ordinary stack is neither refused nor ends in an internal error, result: 738 of 738, limit: always, is_met: true}
+    - {name: an ordinary stack is neither refused nor ends in an internal error, result: 168 of 169, limit: always, is_met: false}
   stack-run:
-    seeds: 204
-    first_seed: 165639428
-    is_outdated: true
+    seeds: 78
+    first_seed: 333838265
     figures:
-    - {name: an ordinary stack is neither refused nor ends in an internal error, result: 204 of 204, limit: always, is_met: true}
+    - {name: an ordinary stack is neither refused nor ends in an internal error, result: 78 of 78, limit: always, is_met: true}
   storm:
     seeds: 2000
     first_seed: 73000000
@@ -1372,11 +1353,10 @@ consistency:
     - {name: no worker or connection is leaked, result: 1998 of 1998, limit: always, is_met: true}
     - {name: 'requests succeed again, or the run names a lasting cause', result: 428 of 428, limit: always, is_met: true}
   sweep:
-    seeds: 35
-    first_seed: 165639428
-    is_outdated: true
+    seeds: 7
+    first_seed: 333838265
     figures:
-    - {name: sweep does not contradict run, result: 35 of 35, limit: always, is_met: true}
+    - {name: sweep does not contradict run, result: 7 of 7, limit: always, is_met: true}
   true-max-load:
     seeds: 1
     first_seed: 16161812
@@ -1387,18 +1367,16 @@ consistency:
     - {name: run passes at 0.85 of the max load of long runs, result: 1 of 1, limit: at least 90%, is_met: true}
     - {name: run does not pass at 1.1 of it, result: 1 of 1, limit: always, is_met: true}
   unsafe-store:
-    seeds: 89
-    first_seed: 165639428
-    is_outdated: true
+    seeds: 8
+    first_seed: 333838265
     figures:
-    - {name: 'unpinning a store, or start-first for it, never turns FAIL into PASS', result: 76 of 76, limit: always, is_met: true}
+    - {name: 'unpinning a store, or start-first for it, never turns FAIL into PASS', result: 6 of 6, limit: always, is_met: true}
   verdict:
-    seeds: 36
-    first_seed: 165639428
-    is_outdated: true
+    seeds: 9
+    first_seed: 333838265
     figures:
-    - {name: the verdict is not inconclusive, result: 35 of 36, limit: at least 90%, is_met: true}
-    - {name: a PASS does not clearly fail in a long run, result: 12 of 12, limit: always, is_met: true}
+    - {name: the verdict is not inconclusive, result: 9 of 9, limit: at least 90%, is_met: true}
+    - {name: a PASS does not clearly fail in a long run, result: 8 of 8, limit: always, is_met: true}
   worst-failure:
     seeds: 7
     first_seed: 165639428
